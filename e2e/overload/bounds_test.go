@@ -90,9 +90,13 @@ var bounds = map[string][]string{
 	"unprocessed messages from other members":             {"pd/meta/replica/context.h:max_waiting_bytes"},
 	"metadata writes in flight, when a new one has less time left than one and a half times the last one took": {
 		"pd/meta/replica/pending_proposals.cc:kAlwaysBegun"},
-	"metadata calls in flight":                                       {"pd/meta/replica/context.h:kMaxWaiting"},
-	"etcd transaction":                                               {"pd/meta/mvcc/checks.h:kMaxTxnOps"},
-	"watches per stream; in total":                                   {"pd/service/etcd/watch.cc:kMaxOfStream", "pd/service/etcd/context.h:kMaxWatches"},
+	"metadata calls in flight":     {"pd/meta/replica/context.h:kMaxWaiting"},
+	"etcd transaction":             {"pd/meta/mvcc/checks.h:kMaxTxnOps"},
+	"watches per stream; in total": {"pd/service/etcd/watch.cc:kMaxOfStream", "pd/service/etcd/context.h:kMaxWatches"},
+	"reply to an etcd read; to a tenant's": {"pd/meta/store/client_requests.h:kMaxReplyBytes",
+		"pd/meta/store/client_requests.h:kMaxTenantReplyBytes"},
+	"large metadata requests and tenants' changes that wait for their turn, of one tenant; of all": {
+		"pd/meta/store/fair_queue.h:kMaxOwnerBytes", "pd/meta/store/fair_queue.h:kMaxBytes"},
 	"unanswered metadata writes per member":                          {"pd/meta/replica/context.h:max_waiting_bytes"},
 	"unread events per watch stream":                                 {"pd/service/etcd/watch.cc:kMaxPendingBytes"},
 	"recent events cached for watches; new events awaiting delivery": {"pd/meta/mvcc/watch_hub.cc:kRecentBytes", "pd/meta/mvcc/watch_hub.cc:kQueuedBytes"},

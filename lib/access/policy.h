@@ -43,6 +43,8 @@ struct Caller {
 
   // False if refusals are only logged.
   bool enforced() const { return !unrestricted && !log_only; }
+  // The name whose limits apply; "" if none do.
+  std::string tenant() const { return std::string(enforced() ? name : ""); }
 };
 
 }  // namespace tikv::access

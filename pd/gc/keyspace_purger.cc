@@ -156,7 +156,17 @@ void KeyspacePurger::DeleteLabelRules() {
       if (std::ranges::all_of(rule->ranges, within)) ids.push_back(rule->id);
     }
   });
-  cluster_->labels().Patch({}, ids, Then(&KeyspacePurger::DeleteRecords));
+  cluster_->labels().Patch({}, ids, Then(&KeyspacePurger::DeleteEtcdKeys));
+}
+
+// A tenant may have too many for one change.  Without a term, the store deletes them in parts.
+void KeyspacePurger::DeleteEtcdKeys() {
+  const auto folder = meta::KeyRange::Prefix(fmt::format("/keyspaces/tidb/{}/", queue_.back()));
+  cluster_->host().meta->Commit({.then = {meta::Op::DeleteRange(folder)}},
+                                [next = Then(&KeyspacePurger::DeleteRecords)](
+                                    const absl::StatusOr<meta::TxnResult>& result) mutable {
+                                  std::move(next)(result.status());
+                                });
 }
 
 void KeyspacePurger::DeleteRecords() {

@@ -4,7 +4,7 @@
 //   2. records that the purge has begun, after which it cannot be undone, and waits for them again;
 //   3. deletes its raw and transactional keys through Raft, locks included, region by region;
 //   4. deletes the placement and label rules that lie within it;
-//   5. deletes all else that PD has of it (KeyspaceRegistry::FinishPurge).
+//   5. deletes its etcd keys, and then all else that PD has of it (KeyspaceRegistry::FinishPurge).
 //
 // Every step can be repeated.  After a failure the next keyspace has its turn, and a later pass
 // goes on at the same region; a new leader starts at the first.  A standby purges nothing.
@@ -47,6 +47,7 @@ class KeyspacePurger : public meta::LeaderListener {
   void DeleteRange(const RegionRoute& route, const char* method, const std::string& end);
   void DeletePlacementRules();
   void DeleteLabelRules();
+  void DeleteEtcdKeys();
   void DeleteRecords();
   void OnPurged();
   void OnFailure(const absl::Status& why);

@@ -35,6 +35,7 @@ struct KeyRange {
 struct RangeOptions {
   int64_t revision = 0;  // 0: now.
   int64_t limit = 0;     // 0: no limit.
+  std::string tenant;    // Whose turn a large read takes; "" unless a tenant asks.
 };
 
 // The keys found.
@@ -81,12 +82,16 @@ struct Op {
 
 // All of `then` when every condition holds, under one new revision, else nothing.  A key
 // may be changed once only, and at most 128 operations are accepted, or 16,384 with a leader_term.
+//
+// Without a leader_term, one that deletes very many keys is refused.  But a lone range deletion
+// without conditions is then done in several revisions, and an error may leave it half done.
 struct Txn {
   std::vector<Compare> when;
   std::vector<Op> then;
   // Not 0: refused ("not leader") unless this member still leads in this term.  A change accepted
   // so takes effect before the next leader is told of its leadership, or never.
   uint64_t leader_term = 0;
+  std::string tenant;  // Whose turn it takes; "" unless a tenant asks.
 };
 
 // What a transaction did.

@@ -125,6 +125,7 @@ absl::Status Member::Impl::CreateStore() {
   deps.fs = ports.fs;
   deps.strand = ports.meta;
   deps.watch_strand = ports.watch;
+  deps.pool = ports.pool;
   deps.transport = transport.get();
   deps.storage = storage.get();
   deps.timings = &timings;

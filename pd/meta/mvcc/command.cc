@@ -9,6 +9,13 @@
 namespace tikv::pd::meta {
 namespace {
 
+// The type and the limit share a byte.
+constexpr int kLimitShift = 6;
+CommandType TypeIn(char byte) { return static_cast<CommandType>(byte & ((1 << kLimitShift) - 1)); }
+WorkLimit LimitIn(char byte) {
+  return static_cast<WorkLimit>(static_cast<uint8_t>(byte) >> kLimitShift);
+}
+
 template <class Request>
 bool Parses(std::string_view payload) {
   return Request().ParseFromArray(payload.data(), static_cast<int>(payload.size()));
@@ -17,19 +24,19 @@ bool Parses(std::string_view payload) {
 }  // namespace
 
 std::string EncodeCommand(uint64_t request_id, CommandType type,
-                          const google::protobuf::MessageLite& request) {
+                          const google::protobuf::MessageLite& request, WorkLimit limit) {
   std::string out;
   out.reserve(9 + request.ByteSizeLong());
   PutBig64(&out, request_id);
-  out.push_back(static_cast<char>(type));
+  out.push_back(static_cast<char>(static_cast<int>(type) | static_cast<int>(limit) << kLimitShift));
   request.AppendPartialToString(&out);
   return out;
 }
 
 bool CanBeApplied(std::string_view command) {
-  if (command.size() < 9) return false;
+  if (command.size() < 9 || LimitIn(command[8]) > WorkLimit::kLarge) return false;
   const std::string_view payload = command.substr(9);
-  switch (static_cast<CommandType>(command[8])) {
+  switch (TypeIn(command[8])) {
     case CommandType::kPut:
       return Parses<etcdserverpb::PutRequest>(payload);
     case CommandType::kDeleteRange:
@@ -53,7 +60,11 @@ bool CanBeApplied(std::string_view command) {
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   if (bytes.size() < 9)
     return DataLoss("a metadata command of {} bytes is too short", bytes.size());
-  return Command{GetBig64(bytes), static_cast<CommandType>(bytes[8]), std::string(bytes.substr(9))};
+  if (LimitIn(bytes[8]) > WorkLimit::kLarge) {
+    return DataLoss("a metadata command has an unknown limit; it was written by a newer release");
+  }
+  return Command{GetBig64(bytes), TypeIn(bytes[8]), std::string(bytes.substr(9)),
+                 LimitIn(bytes[8])};
 }
 
 }  // namespace tikv::pd::meta

@@ -25,15 +25,23 @@ enum class CommandType : uint8_t {
   kMemberUpdate = 8,  // etcdserverpb.Member: empty fields stay as they are
 };
 
+// How much a transaction, a range deletion or a revocation may do (work_budget.h).  One that needs
+// more is refused, except that under kLarge the latter two do a part.  Numbers are on disk.
+enum class WorkLimit : uint8_t { kNone = 0, kSmall = 1, kLarge = 2 };
+// The cluster format from which commands may have a limit.
+inline constexpr int kWorkLimitFormat = 9;
+
 // One decoded entry.
 struct Command {
   uint64_t request_id = 0;  // Unique over all members and restarts; tells who waits for it.
   CommandType type = CommandType::kPut;
   std::string payload;
+  WorkLimit limit = WorkLimit::kNone;
 };
 
 std::string EncodeCommand(uint64_t request_id, CommandType type,
-                          const google::protobuf::MessageLite& request);
+                          const google::protobuf::MessageLite& request,
+                          WorkLimit limit = WorkLimit::kNone);
 // Whether members can apply it.  What they cannot must not get into the log: it ends them all.
 bool CanBeApplied(std::string_view command);
 // DataLoss when it does not parse; the type may be unknown (of a newer release).

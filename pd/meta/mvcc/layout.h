@@ -17,6 +17,9 @@ inline constexpr char kMemberPrefix = 'm';    // member -> etcdserverpb.Member
 inline constexpr char kRemovedPrefix = 'x';   // member -> ""
 inline constexpr char kStatePrefix = 's';     // name -> value
 
+// The TTL of a lease whose revocation has deleted only a part of its keys.  Needs kWorkLimitFormat.
+inline constexpr int64_t kRevokedTtl = -1;
+
 // All versions of `key`, newest first.
 std::string DataKeyPrefix(std::string_view key);
 std::string DataKey(std::string_view key, int64_t revision);

@@ -1,5 +1,8 @@
 #include "pd/meta/mvcc/range.h"
 
+#include <algorithm>
+#include <deque>
+
 #include "lib/base/status.h"
 #include "pd/meta/mvcc/view.h"
 #include "proto/etcdserverpb.pb.h"
@@ -33,7 +36,7 @@ bool ComparesLess(RangeRequest::SortTarget target, const KeyValue& a, const KeyV
   }
 }
 
-void Sort(const RangeRequest& r, std::vector<KeyValue>* kvs) {
+void Sort(const RangeRequest& r, std::deque<KeyValue>* kvs) {
   const auto target = r.sort_target();
   if (r.sort_order() == RangeRequest::DESCEND) {
     std::stable_sort(kvs->begin(), kvs->end(),
@@ -92,20 +95,17 @@ bool HoldsFor(const Condition& c, const KeyValue* kv) {
 
 absl::StatusOr<RangeResponse> ExecuteRange(const View& view, const RangeRequest& r) {
   const size_t limit = r.limit() > 0 ? static_cast<size_t>(r.limit()) : SIZE_MAX;
-  std::vector<KeyValue> kvs;
+  std::deque<KeyValue> kvs;  // It shrinks while the response grows.
   int64_t count = 0;
   bool more = false;
   const bool skip_values = r.count_only() || (r.keys_only() && !SortsByValue(r));
-  RETURN_IF_ERROR(view.Scan({r.key(), r.range_end()}, skip_values, [&](KeyValue kv) {
+  RETURN_IF_ERROR(view.Collect({r.key(), r.range_end()}, skip_values, [&](KeyValue kv) {
     ++count;
-    if (r.count_only() || !PassesFilters(r, kv)) return true;
+    if (r.count_only() || !PassesFilters(r, kv)) return false;
     // In key order the first `limit` are known as they come; the rest is only counted.
-    if (InKeyOrder(r) && kvs.size() >= limit) {
-      more = true;
-    } else {
-      kvs.push_back(std::move(kv));
-    }
-    return true;
+    more = InKeyOrder(r) && kvs.size() >= limit;
+    if (!more) kvs.push_back(std::move(kv));
+    return !more;
   }));
   Sort(r, &kvs);
   if (kvs.size() > limit) {
@@ -116,9 +116,9 @@ absl::StatusOr<RangeResponse> ExecuteRange(const View& view, const RangeRequest&
   response.set_count(count);
   response.set_more(more);
   response.mutable_kvs()->Reserve(static_cast<int>(kvs.size()));
-  for (KeyValue& kv : kvs) {
-    if (r.keys_only()) kv.value.clear();
-    ToProto(std::move(kv), response.add_kvs());
+  for (; !kvs.empty(); kvs.pop_front()) {
+    if (r.keys_only()) kvs.front().value.clear();
+    ToProto(std::move(kvs.front()), response.add_kvs());
   }
   return response;
 }

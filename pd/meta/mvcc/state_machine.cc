@@ -1,5 +1,7 @@
 #include "pd/meta/mvcc/state_machine.h"
 
+#include <algorithm>
+
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -40,9 +42,10 @@ absl::StatusOr<uint64_t> GetNumber(const engine::Reader& reader, std::string_vie
 
 using RecordVisitor = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
 
-// Every record under the prefix, which `key` comes without.
-absl::Status ForEach(const engine::Reader& reader, const std::string& prefix, RecordVisitor visit) {
-  auto it = reader.NewIterator(Cf::kDefault, {.lower = prefix, .upper = PrefixEnd(prefix)});
+// Every record under the prefix, which `key` and `from` come without.
+absl::Status ForEach(const engine::Reader& reader, const std::string& prefix, RecordVisitor visit,
+                     const std::string& from = "") {
+  auto it = reader.NewIterator(Cf::kDefault, {.lower = prefix + from, .upper = PrefixEnd(prefix)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     RETURN_IF_ERROR(visit(it->key().substr(prefix.size()), it->value()));
   }
@@ -63,6 +66,27 @@ absl::Status DropVersions(const engine::Reader& reader, const std::string& key, 
     if (parts->revision < revision || record->deleted()) batch->Delete(Cf::kDefault, it->key());
   }
   return it->status();
+}
+
+int64_t UnitsOf(const Command& command) {
+  if (command.limit == WorkLimit::kNone) return WorkBudget::kUnlimited;
+  const int64_t units = command.limit == WorkLimit::kSmall ? 5'000 : 100'000;
+  // A revocation's seeks go to table files, and so take about twice their price.
+  return command.type == CommandType::kLeaseRevoke ? units / 2 : units;
+}
+
+std::string EncodeLease(int64_t ttl, std::string_view owner) {
+  std::string record;
+  PutVarint(&record, static_cast<uint64_t>(ttl));
+  return record.append(owner);
+}
+
+absl::StatusOr<Response> DeleteKeys(const etcdserverpb::DeleteRangeRequest& request, Writer* writer,
+                                    bool partial) {
+  ASSIGN_OR_RETURN(auto response, ExecuteDelete(request, writer, partial));
+  if (const auto& next = writer->budget().stopped_at())
+    return Unfinished{response.deleted(), *next};
+  return response;
 }
 
 template <class Request>
@@ -88,6 +112,8 @@ absl::Status StateMachine::Load() {
   ASSIGN_OR_RETURN(compacted_to_, GetNumber(*engine_, kCompactedTo, 0));
   ASSIGN_OR_RETURN(applied_index_, GetNumber(*engine_, kAppliedIndex, 0));
   next_compact_revision_ = compact_revision_;
+  compact_from_.clear();
+  revoke_from_.clear();
   std::string conf;
   ASSIGN_OR_RETURN(bool found, engine_->Get(Cf::kDefault, StateKey(kConfState), &conf));
   if (found && !conf_state_.ParseFromString(conf)) {
@@ -114,7 +140,8 @@ absl::Status StateMachine::LoadTables() {
     alarms_.insert(id_of(key));
     return absl::OkStatus();
   }));
-  ASSIGN_OR_RETURN(leases_, ReadLeases(*engine_));
+  WorkBudget unlimited(WorkBudget::kUnlimited);
+  ASSIGN_OR_RETURN(leases_, ReadLeases(*engine_, &unlimited));
   std::map<int64_t, std::string> owners;
   RETURN_IF_ERROR(ForEach(*engine_, std::string(1, kLeasePrefix), [&](auto key, auto value) {
     if (GetVarint(&value)) owners.emplace(static_cast<int64_t>(id_of(key)), value);
@@ -140,7 +167,8 @@ absl::Status StateMachine::Write(uint64_t index, int64_t revision) {
 
 absl::StatusOr<Applied> StateMachine::Apply(uint64_t index, const Command& command) {
   batch_.Clear();
-  Writer writer(*engine_, revision_, &batch_);
+  WorkBudget budget(UnitsOf(command), compact_revision_);
+  Writer writer(*engine_, revision_, &budget, &batch_);
   absl::StatusOr<Response> response = Dispatch(command, &writer);
   if (!response.ok()) {
     if (absl::IsInternal(response.status()) || absl::IsDataLoss(response.status())) {
@@ -159,7 +187,13 @@ absl::Status StateMachine::ApplyNothing(uint64_t index) {
   return Write(index, revision_);
 }
 
+bool StateMachine::HasLease(int64_t id) const {
+  const auto found = leases_.find(id);
+  return found != leases_.end() && found->second != kRevokedTtl;
+}
+
 absl::StatusOr<Response> StateMachine::Dispatch(const Command& command, Writer* writer) {
+  const bool partial = command.limit == WorkLimit::kLarge;
   const auto has_lease = [this](int64_t id) { return HasLease(id); };
   switch (command.type) {
     case CommandType::kPut: {
@@ -168,7 +202,7 @@ absl::StatusOr<Response> StateMachine::Dispatch(const Command& command, Writer* 
     }
     case CommandType::kDeleteRange: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::DeleteRangeRequest>(command));
-      return ExecuteDelete(request, writer);
+      return DeleteKeys(request, writer, partial && !request.prev_kv());
     }
     case CommandType::kTxn: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::TxnRequest>(command));
@@ -184,7 +218,7 @@ absl::StatusOr<Response> StateMachine::Dispatch(const Command& command, Writer* 
     }
     case CommandType::kLeaseRevoke: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::LeaseRevokeRequest>(command));
-      return LeaseRevoke(request, writer);
+      return LeaseRevoke(request, writer, partial);
     }
     case CommandType::kAlarm: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::AlarmRequest>(command));
@@ -205,6 +239,7 @@ absl::StatusOr<Response> StateMachine::Compaction(const etcdserverpb::Compaction
   if (request.revision() <= compact_revision_) return ErrCompacted();
   if (request.revision() > revision_) return ErrFutureRev();
   next_compact_revision_ = request.revision();
+  compact_from_.clear();  // The entries of the previous target were kept, and may go now.
   etcdserverpb::CompactionResponse response;
   response.mutable_header()->set_revision(revision_);
   return response;
@@ -214,10 +249,8 @@ absl::StatusOr<Response> StateMachine::LeaseGrant(const etcdserverpb::LeaseGrant
   if (request.id() == 0) return ErrLeaseNotFound();
   if (request.ttl() > kMaxLeaseTtlSeconds) return ErrLeaseTtlTooLarge();
   if (!leases_.emplace(request.id(), request.ttl()).second) return ErrLeaseExist();
-  std::string ttl;
-  PutVarint(&ttl, static_cast<uint64_t>(request.ttl()));
   std::string owner = LeaseOwnerIn(request);
-  batch_.Put(Cf::kDefault, LeaseKey(request.id()), ttl + owner);
+  batch_.Put(Cf::kDefault, LeaseKey(request.id()), EncodeLease(request.ttl(), owner));
   lease_owners_.Add(request.id(), std::move(owner));
   etcdserverpb::LeaseGrantResponse response;
   response.mutable_header()->set_revision(revision_);
@@ -227,15 +260,27 @@ absl::StatusOr<Response> StateMachine::LeaseGrant(const etcdserverpb::LeaseGrant
 }
 
 absl::StatusOr<Response> StateMachine::LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request,
-                                                   Writer* writer) {
-  if (!HasLease(request.id())) return ErrLeaseNotFound();
-  ASSIGN_OR_RETURN(std::vector<std::string> keys, AttachedKeys(*engine_, request.id()));
-  for (std::string& key : keys) {
-    RETURN_IF_ERROR(writer->DeleteRange(KeyRange::Single(std::move(key))).status());
+                                                   Writer* writer, bool partial) {
+  const int64_t id = request.id();
+  if (!leases_.contains(id)) return ErrLeaseNotFound();
+  const auto delete_key = [writer](std::string_view key, auto) {
+    return writer->DeleteRange(KeyRange::Single(std::string(key))).status();
+  };
+  const auto from = revoke_from_.find(id);
+  const absl::Status deleted = ForEach(*engine_, AttachedKey(id, {}), delete_key,
+                                       from == revoke_from_.end() ? "" : from->second);
+  if (const auto& next = writer->budget().stopped_at(); next && partial) {
+    // Recorded, so that the lease gets no more keys, and any leader finishes its revocation.
+    leases_[id] = kRevokedTtl;
+    batch_.Put(Cf::kDefault, LeaseKey(id), EncodeLease(kRevokedTtl, *lease_owners_.Find(id)));
+    revoke_from_[id] = *next;
+    return Unfinished();
   }
-  leases_.erase(request.id());
-  lease_owners_.Remove(request.id());
-  batch_.Delete(Cf::kDefault, LeaseKey(request.id()));
+  RETURN_IF_ERROR(deleted);
+  leases_.erase(id);
+  revoke_from_.erase(id);
+  lease_owners_.Remove(id);
+  batch_.Delete(Cf::kDefault, LeaseKey(id));
   etcdserverpb::LeaseRevokeResponse response;
   response.mutable_header()->set_revision(writer->revision());
   return response;
@@ -343,23 +388,26 @@ absl::StatusOr<bool> StateMachine::CompactSome(size_t max_entries) {
   if (compacted_to_ >= compact_revision_) return false;
   const int64_t target = compact_revision_;
   engine::WriteBatch batch;
-  auto it = engine_->NewIterator(Cf::kDefault, {.lower = HistoryKey(compacted_to_, 0),
-                                                .upper = HistoryKey(target + 1, 0),
-                                                .fill_cache = false});
+  if (compact_from_.empty()) compact_from_ = HistoryKey(compacted_to_, 0);
+  auto it = engine_->NewIterator(
+      Cf::kDefault,
+      {.lower = compact_from_, .upper = HistoryKey(target + 1, 0), .fill_cache = false});
   size_t seen = 0;
   int64_t reached = target;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     std::optional<int64_t> revision = ParseHistoryKey(it->key());
     if (!revision) return DataLoss("cannot parse the metadata store's history");
-    // Whole revisions only: the mark below stands for all entries of one.
-    if (seen++ >= max_entries && *revision > reached) break;
-    reached = *revision;
+    if (seen++ >= max_entries) {
+      reached = std::max(compacted_to_, *revision - 1);  // The mark stands for whole revisions.
+      break;
+    }
     RETURN_IF_ERROR(DropVersions(*engine_, std::string(it->value()), *revision, &batch));
     if (*revision < target) batch.Delete(Cf::kDefault, it->key());
   }
   RETURN_IF_ERROR(it->status());
   const bool more = it->Valid();
-  compacted_to_ = more ? reached : target;
+  compacted_to_ = reached;
+  compact_from_ = more ? it->key() : "";
   PutNumber(&batch, kCompactedTo, static_cast<uint64_t>(compacted_to_));
   RETURN_IF_ERROR(engine_->Write(&batch));
   return more;
@@ -377,9 +425,11 @@ absl::StatusOr<int64_t> StateMachine::ReadView::Resolve(int64_t wanted) const {
   return wanted;
 }
 
-absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& reader) {
+absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& reader,
+                                                      WorkBudget* budget) {
   std::map<int64_t, int64_t> leases;
   RETURN_IF_ERROR(ForEach(reader, std::string(1, kLeasePrefix), [&](auto key, auto value) {
+    RETURN_IF_ERROR(budget->Visit(key, 0, /*deleted=*/false));
     std::optional<uint64_t> ttl = GetVarint(&value);
     if (!ttl || key.size() != 8) return DataLoss("cannot parse a lease record");
     leases[static_cast<int64_t>(GetBig64(key))] = static_cast<int64_t>(*ttl);
@@ -388,11 +438,24 @@ absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& read
   return leases;
 }
 
-absl::StatusOr<std::vector<std::string>> AttachedKeys(const engine::Reader& reader, int64_t lease) {
+absl::StatusOr<std::optional<int64_t>> ReadLeaseTtl(const engine::Reader& reader, int64_t lease) {
+  std::string record;
+  ASSIGN_OR_RETURN(const bool found, reader.Get(Cf::kDefault, LeaseKey(lease), &record));
+  if (!found) return std::nullopt;
+  std::string_view rest = record;
+  const std::optional<uint64_t> ttl = GetVarint(&rest);
+  if (!ttl) return DataLoss("cannot parse a lease record");
+  if (static_cast<int64_t>(*ttl) == kRevokedTtl) return std::nullopt;
+  return static_cast<int64_t>(*ttl);
+}
+
+absl::StatusOr<std::vector<std::string>> AttachedKeys(const engine::Reader& reader, int64_t lease,
+                                                      WorkBudget* budget) {
   std::vector<std::string> keys;
   RETURN_IF_ERROR(ForEach(reader, AttachedKey(lease, {}), [&](auto key, auto) {
+    RETURN_IF_ERROR(budget->Visit(key, 0, /*deleted=*/false));
     keys.emplace_back(key);
-    return absl::OkStatus();
+    return budget->Keep(key.size());
   }));
   return keys;
 }

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <variant>
@@ -18,6 +19,7 @@
 #include "pd/meta/kv.h"
 #include "pd/meta/mvcc/command.h"
 #include "pd/meta/mvcc/lease_owners.h"
+#include "pd/meta/mvcc/work_budget.h"
 #include "proto/eraftpb.pb.h"
 #include "proto/etcdserverpb.pb.h"
 
@@ -25,7 +27,13 @@ namespace tikv::pd::meta {
 
 class Writer;
 
-using Response = std::variant<std::monostate, etcdserverpb::PutResponse,
+// A range deletion or a revocation has done a part, and must be proposed again for the rest.
+struct Unfinished {
+  int64_t deleted = 0;   // Of a range deletion: how many keys,
+  std::string next_key;  // and where the rest begins.
+};
+
+using Response = std::variant<std::monostate, Unfinished, etcdserverpb::PutResponse,
                               etcdserverpb::DeleteRangeResponse, etcdserverpb::TxnResponse,
                               etcdserverpb::CompactionResponse, etcdserverpb::LeaseGrantResponse,
                               etcdserverpb::LeaseRevokeResponse, etcdserverpb::AlarmResponse>;
@@ -93,7 +101,7 @@ class StateMachine {
   const std::set<uint64_t>& removed() const { return removed_; }
   bool WasRemoved(uint64_t member) const { return removed_.contains(member); }
   const std::map<int64_t, int64_t>& leases() const { return leases_; }  // id -> TTL in seconds
-  bool HasLease(int64_t id) const { return leases_.contains(id); }
+  bool HasLease(int64_t id) const;  // Not once its revocation has begun.
   const std::set<uint64_t>& alarms() const { return alarms_; }
 
  private:
@@ -105,7 +113,7 @@ class StateMachine {
   absl::StatusOr<Response> Compaction(const etcdserverpb::CompactionRequest& request);
   absl::StatusOr<Response> LeaseGrant(const etcdserverpb::LeaseGrantRequest& request);
   absl::StatusOr<Response> LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request,
-                                       Writer* writer);
+                                       Writer* writer, bool partial);
   absl::StatusOr<Response> Alarm(const etcdserverpb::AlarmRequest& request);
   absl::StatusOr<Response> MemberUpdate(const etcdserverpb::Member& member);
   void PutMember(const etcdserverpb::Member& member);
@@ -121,18 +129,25 @@ class StateMachine {
 
   uint64_t applied_index_ = 0;
   int64_t compacted_to_ = 0;  // History up to here is physically gone.
+  std::string compact_from_;  // The history key at which CompactSome goes on; "": compacted_to_.
   eraftpb::ConfState conf_state_;
   std::map<uint64_t, etcdserverpb::Member> members_;
   std::set<uint64_t> removed_;
   std::map<int64_t, int64_t> leases_;
+  // Where unfinished revocations go on.  It only saves skipping what they have deleted.
+  std::map<int64_t, std::string> revoke_from_;
   LeaseOwners lease_owners_;
   std::set<uint64_t> alarms_;          // Members that ran out of space.
   int64_t next_compact_revision_ = 0;  // Of the command being applied.
 };
 
 // All leases with their TTLs in seconds.
-absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& reader);
+absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& reader,
+                                                      WorkBudget* budget);
+// In seconds; nullopt if there is no such lease, or its revocation has begun.
+absl::StatusOr<std::optional<int64_t>> ReadLeaseTtl(const engine::Reader& reader, int64_t lease);
 // The keys attached to a lease, in order.
-absl::StatusOr<std::vector<std::string>> AttachedKeys(const engine::Reader& reader, int64_t lease);
+absl::StatusOr<std::vector<std::string>> AttachedKeys(const engine::Reader& reader, int64_t lease,
+                                                      WorkBudget* budget);
 
 }  // namespace tikv::pd::meta

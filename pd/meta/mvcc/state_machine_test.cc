@@ -361,5 +361,54 @@ TEST_F(StateMachineTest, OnlyAFullDiskIsAnAlarm) {
   EXPECT_TRUE(machine_->alarms().contains(7));
 }
 
+// Each member removes compacted keys when it has the time.
+TEST_F(StateMachineTest, ALimitDoesNotDependOnWhatHasBeenRemoved) {
+  for (int i = 0; i < 6'000; ++i) Put(fmt::format("k{:04}", i), "v");
+  Delete("k", "l");
+  etcdserverpb::DeleteRangeRequest again;
+  again.set_key("k");
+  again.set_range_end("l");
+  const auto try_again = [&] {
+    const std::string entry = EncodeCommand(1, CommandType::kDeleteRange, again, WorkLimit::kSmall);
+    return machine_->Apply(machine_->applied_index() + 1, *DecodeCommand(entry))->response.status();
+  };
+  EXPECT_EQ(try_again(), ErrTooMuchWork());
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(machine_->revision());
+  ASSERT_TRUE(Apply(CommandType::kCompaction, compaction).response.ok());
+  EXPECT_EQ(try_again(), absl::OkStatus());
+}
+
+TEST_F(StateMachineTest, OneLargeRevisionIsCompactedInSteps) {
+  for (int i = 0; i < 100; ++i) Put(fmt::format("k{:02}", i), "v");
+  ASSERT_TRUE(Compact(machine_->revision()).ok());
+  Delete("k", "l");
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(machine_->revision());
+  ASSERT_TRUE(Apply(CommandType::kCompaction, compaction).response.ok());
+  int steps = 1;
+  for (; *machine_->CompactSome(10); ++steps) {
+    if (steps == 3) Reopen();
+  }
+  EXPECT_GE(steps, 10);
+  const auto it = engine_->NewIterator(engine::Cf::kDefault, {.lower = "d", .upper = "e"});
+  it->SeekToFirst();
+  EXPECT_FALSE(it->Valid());
+}
+
+TEST_F(StateMachineTest, AReplyIsBoundedButACountIsNot) {
+  for (int i = 0; i < 100; ++i) Put(fmt::format("k{:02}", i), std::string(1000, 'v'));
+  RangeRequest request;
+  request.set_key("k");
+  request.set_range_end("l");
+  const auto read = [&] {
+    WorkBudget budget(WorkBudget::kUnlimited, 0, 50'000);
+    return ExecuteRange(View(*engine_, machine_->revision(), &budget), request);
+  };
+  EXPECT_THAT(std::string(read().status().message()), testing::HasSubstr("in pages"));
+  request.set_limit(10);
+  EXPECT_EQ(read()->count(), 100);
+}
+
 }  // namespace
 }  // namespace tikv::pd::meta

@@ -110,8 +110,9 @@ absl::StatusOr<etcdserverpb::PutResponse> ExecutePut(const etcdserverpb::PutRequ
 }
 
 absl::StatusOr<etcdserverpb::DeleteRangeResponse> ExecuteDelete(
-    const etcdserverpb::DeleteRangeRequest& r, Writer* writer) {
-  ASSIGN_OR_RETURN(std::vector<KeyValue> old, writer->DeleteRange({r.key(), r.range_end()}));
+    const etcdserverpb::DeleteRangeRequest& r, Writer* writer, bool partial) {
+  ASSIGN_OR_RETURN(std::vector<KeyValue> old,
+                   writer->DeleteRange({r.key(), r.range_end()}, partial));
   etcdserverpb::DeleteRangeResponse response;
   response.mutable_header()->set_revision(writer->revision());
   response.set_deleted(static_cast<int64_t>(old.size()));

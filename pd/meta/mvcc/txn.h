@@ -27,7 +27,8 @@ absl::StatusOr<etcdserverpb::TxnResponse> ExecuteReadOnlyTxn(
 
 absl::StatusOr<etcdserverpb::PutResponse> ExecutePut(const etcdserverpb::PutRequest& request,
                                                      const TxnLimits& limits, Writer* writer);
+// `partial`: as for Writer::DeleteRange.
 absl::StatusOr<etcdserverpb::DeleteRangeResponse> ExecuteDelete(
-    const etcdserverpb::DeleteRangeRequest& request, Writer* writer);
+    const etcdserverpb::DeleteRangeRequest& request, Writer* writer, bool partial = false);
 
 }  // namespace tikv::pd::meta

@@ -52,10 +52,16 @@ absl::Status View::ScanEngine(const KeyRange& range, bool keys_only, Visitor vis
   engine::IteratorOptions bounds = Bounds(range);
   if (bounds.lower >= bounds.upper) return absl::OkStatus();
   std::unique_ptr<engine::Iterator> it = reader_.NewIterator(Cf::kDefault, bounds);
+  WorkBudget unlimited(WorkBudget::kUnlimited);
+  WorkBudget& budget = budget_ != nullptr ? *budget_ : unlimited;
+  budget.CountSeek();
   for (it->Seek(bounds.lower); it->Valid();) {
     std::optional<DataKeyParts> parts = ParseDataKey(it->key());
     if (!parts) return Corrupt();
     const std::string prefix(WithoutRevision(it->key()));
+    const std::optional<Record> newest = DecodeRecord(it->value(), /*keys_only=*/true);
+    if (!newest) return Corrupt();
+    RETURN_IF_ERROR(budget.Visit(parts->key, parts->revision, newest->deleted()));
     if (parts->revision > revision_) {
       it->Seek(DataKey(parts->key, revision_));
       if (!it->Valid() || WithoutRevision(it->key()) != prefix) continue;
@@ -64,6 +70,7 @@ absl::Status View::ScanEngine(const KeyRange& range, bool keys_only, Visitor vis
     }
     std::optional<Record> record = DecodeRecord(it->value(), keys_only);
     if (!record) return Corrupt();
+    budget.CountBytes(it->value().size());
     if (!record->deleted() &&
         !visit({std::move(parts->key), std::move(record->value), record->create_revision,
                 parts->revision, record->version, record->lease})) {
@@ -98,6 +105,16 @@ absl::Status View::Scan(const KeyRange& range, bool keys_only, Visitor visit) co
   }));
   while (wanted && change != changes_->end() && range.contains(change->first)) visit_change();
   return absl::OkStatus();
+}
+
+absl::Status View::Collect(const KeyRange& range, bool keys_only, Visitor keep) const {
+  absl::Status room;
+  RETURN_IF_ERROR(Scan(range, keys_only, [&](KeyValue kv) {
+    const size_t bytes = kv.key.size() + kv.value.size();
+    if (keep(std::move(kv)) && budget_ != nullptr) room = budget_->Keep(bytes);
+    return room.ok();
+  }));
+  return room;
 }
 
 absl::StatusOr<std::optional<KeyValue>> View::Get(std::string_view key) const {

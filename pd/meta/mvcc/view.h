@@ -13,6 +13,7 @@
 
 #include "lib/engine/engine.h"
 #include "pd/meta/kv.h"
+#include "pd/meta/mvcc/work_budget.h"
 
 namespace tikv::pd::meta {
 
@@ -20,16 +21,17 @@ namespace tikv::pd::meta {
 using Changes = std::map<std::string, std::optional<KeyValue>, std::less<>>;
 
 // Reads from `reader` (the engine, or a snapshot of it) what was there at `revision`, with
-// `changes` on top when given.  Holds references only.  Errors are those of the disk; a record
-// that does not parse is DataLoss.
+// `changes` on top when given.  Holds references only.  Errors are those of the disk and of the
+// budget, if there is one; a record that does not parse is DataLoss.
 class View {
  public:
-  View(const engine::Reader& reader, int64_t revision, const Changes* changes = nullptr)
-      : reader_(reader), revision_(revision), changes_(changes) {}
+  View(const engine::Reader& reader, int64_t revision, WorkBudget* budget = nullptr,
+       const Changes* changes = nullptr)
+      : reader_(reader), revision_(revision), budget_(budget), changes_(changes) {}
 
   int64_t revision() const { return revision_; }
   // The same store at an older revision.
-  View At(int64_t revision) const { return View(reader_, revision); }
+  View At(int64_t revision) const { return View(reader_, revision, budget_); }
 
   absl::StatusOr<std::optional<KeyValue>> Get(std::string_view key) const;
 
@@ -37,11 +39,15 @@ class View {
   using Visitor = absl::FunctionRef<bool(KeyValue kv)>;
   absl::Status Scan(const KeyRange& range, bool keys_only, Visitor visit) const;
 
+  // As Scan, but the keys for which `keep` returns true count towards the size of the reply.
+  absl::Status Collect(const KeyRange& range, bool keys_only, Visitor keep) const;
+
  private:
   absl::Status ScanEngine(const KeyRange& range, bool keys_only, Visitor visit) const;
 
   const engine::Reader& reader_;
   const int64_t revision_;
+  WorkBudget* budget_;
   const Changes* changes_;
 };
 

@@ -173,11 +173,11 @@ void WatchHub::Pump() {
 }
 
 void WatchHub::Deliver(const std::vector<Change>& changes) {
-  std::map<WatchId, Batch> batches;
+  std::set<WatchId> concerned;
   auto add = [&](WatchId id, const Change& change) {
     Watcher& watcher = watchers_.at(id);
     if (watcher.busy || watcher.behind || change.revision < watcher.next_revision) return;
-    batches[id];  // Only marks it; the events are collected below, once per revision.
+    concerned.insert(id);
   };
   for (const Change& change : changes) {
     for (const Event& event : *change.events) {
@@ -189,9 +189,15 @@ void WatchHub::Deliver(const std::vector<Change>& changes) {
       }
     }
   }
-  for (auto& [id, batch] : batches) {
+  for (const WatchId id : concerned) {
     auto it = watchers_.find(id);
     if (it == watchers_.end()) continue;
+    if (it->second.sink->IsFull()) {
+      it->second.next_revision = std::max(it->second.next_revision, changes.front().revision);
+      it->second.busy = true;
+      continue;
+    }
+    Batch batch;
     for (const Change& change : changes) {
       if (change.revision < it->second.next_revision) continue;
       batch.Add(it->second.range, *change.events);
@@ -208,6 +214,7 @@ void WatchHub::Hand(WatchId id, Watcher* watcher, int64_t revision,
 
 void WatchHub::CatchUp(WatchId id, Watcher* watcher) {
   watcher->behind = true;
+  watcher->busy = watcher->busy || watcher->sink->IsFull();
   if (watcher->busy || !CatchUpOnce(id, watcher)) return;
   // One batch per turn, so that one watcher with a long history does not hold up the others.
   strand_->Post([this, id] {

@@ -28,6 +28,8 @@ class WatchSink {
   // Whole transactions in order.  False: the receiver is full; nothing more comes until Resume,
   // and then everything that was missed.
   virtual bool OnEvents(int64_t revision, const std::vector<Event>& events) = 0;
+  // True if other watches have filled the receiver meanwhile, with the same consequence.
+  virtual bool IsFull() const { return false; }
   // The revision to go on from is compacted; the last call.
   virtual void OnCompacted(int64_t compact_revision) = 0;
 };

@@ -45,10 +45,11 @@ class RecordingSink : public WatchSink {
     }
     return !full;
   }
+  bool IsFull() const override { return filled_by_others; }
   void OnCompacted(int64_t revision) override { compacted = revision; }
 
   int64_t created = 0, compacted = 0;
-  bool full = false;
+  bool full = false, filled_by_others = false;
   std::vector<std::string> seen;
 };
 
@@ -223,6 +224,23 @@ TEST_F(WatchHubTest, ARemovedWatchIsSilent) {
   Put("a", "1");
   strand_.RunAll();
   EXPECT_THAT(sink->seen, IsEmpty());
+}
+
+// Or thousands of watches on one stream would each add a copy of a large change.
+TEST_F(WatchHubTest, AReceiverThatOthersHaveFilledGetsNothingUntilItResumes) {
+  const auto sink = std::make_shared<RecordingSink>();
+  const WatchHub::WatchId id = hub_.Add(KeyRange::Single("k"), 0, sink);
+  strand_.RunAll();
+  sink->filled_by_others = true;
+  Put("k", "1");
+  strand_.RunAll();
+  hub_.Resume(id);
+  strand_.RunAll();
+  EXPECT_THAT(sink->seen, IsEmpty());
+  sink->filled_by_others = false;
+  hub_.Resume(id);
+  strand_.RunAll();
+  EXPECT_THAT(sink->seen, ElementsAre("k=1"));
 }
 
 }  // namespace

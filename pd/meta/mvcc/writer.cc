@@ -36,12 +36,14 @@ absl::StatusOr<std::optional<KeyValue>> Writer::Put(const std::string& key, std:
   return old;
 }
 
-absl::StatusOr<std::vector<KeyValue>> Writer::DeleteRange(const KeyRange& range) {
+absl::StatusOr<std::vector<KeyValue>> Writer::DeleteRange(const KeyRange& range, bool partial) {
   std::vector<KeyValue> old;
-  RETURN_IF_ERROR(now_.Scan(range, false, [&](KeyValue kv) {
+  const absl::Status scanned = now_.Scan(range, false, [&](KeyValue kv) {
+    budget_->CountDeletion();
     old.push_back(std::move(kv));
     return true;
-  }));
+  });
+  if (!partial || !budget_->stopped_at()) RETURN_IF_ERROR(scanned);
   for (const KeyValue& kv : old) {
     Record(kv.key, EncodeRecord(0, 0, 0, {}));
     Detach(kv);

@@ -19,11 +19,13 @@ namespace tikv::pd::meta {
 // (CheckTxn).  Not thread-safe.
 class Writer {
  public:
-  Writer(const engine::Reader& reader, int64_t last_revision, engine::WriteBatch* batch)
+  Writer(const engine::Reader& reader, int64_t last_revision, WorkBudget* budget,
+         engine::WriteBatch* batch)
       : last_revision_(last_revision),
+        budget_(budget),
         batch_(batch),
-        before_(reader, last_revision),
-        now_(reader, last_revision, &changes_) {}
+        before_(reader, last_revision, budget),
+        now_(reader, last_revision, budget, &changes_) {}
 
   // What is there with the changes so far, and without.
   const View& now() const { return now_; }
@@ -32,7 +34,9 @@ class Writer {
   // Both return what was there.
   absl::StatusOr<std::optional<KeyValue>> Put(const std::string& key, std::string value,
                                               int64_t lease);
-  absl::StatusOr<std::vector<KeyValue>> DeleteRange(const KeyRange& range);
+  // `partial`: if the budget runs out, it deletes the keys before that point instead of failing.
+  absl::StatusOr<std::vector<KeyValue>> DeleteRange(const KeyRange& range, bool partial = false);
+  const WorkBudget& budget() const { return *budget_; }
 
   bool changed() const { return position_ > 0; }
   // After the transaction: one more than before if anything changed.
@@ -44,6 +48,7 @@ class Writer {
   void Detach(const KeyValue& kv);
 
   const int64_t last_revision_;
+  WorkBudget* const budget_;
   engine::WriteBatch* const batch_;
   Changes changes_;
   View before_;

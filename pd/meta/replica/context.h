@@ -50,6 +50,8 @@ class ReplicaEvents {
   virtual void OnBecomeLeader(uint64_t term) = 0;
   virtual void OnLoseLeadership(uint64_t term) = 0;
   virtual void OnLeaderChanged(uint64_t leader) = 0;
+  // The lease is to be revoked, in this term.  Repeated every few seconds until it is.
+  virtual void OnLeaseExpired(int64_t lease, uint64_t term) = 0;
   // Keys changed; the events are those of one revision.
   virtual void OnApplied(const std::vector<Event>& events) = 0;
   // A snapshot was installed, and watchers have not been told yet.

@@ -5,6 +5,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
+#include "pd/meta/mvcc/layout.h"
 
 namespace tikv::pd::meta {
 namespace {
@@ -94,9 +95,7 @@ absl::Status Replica::Tick() {
 
 void Replica::ProposeWhatIsDue(bool housekeeping) {
   for (const int64_t id : leader_.TakeExpiredLeases()) {
-    etcdserverpb::LeaseRevokeRequest revoke;
-    revoke.set_id(id);
-    ProposeOwn(CommandType::kLeaseRevoke, revoke);
+    deps_.events->OnLeaseExpired(id, view_.leader_term);
   }
   if (const etcdserverpb::Member* learner = leader_.LearnerToPromote()) {
     const uint64_t id = NextRequestId();
@@ -119,9 +118,9 @@ void Replica::ProposeWhatIsDue(bool housekeeping) {
 
 void Replica::Submit(CommandType type, const google::protobuf::MessageLite& request,
                      uint64_t leader_term, Callback<absl::StatusOr<Response>> done,
-                     std::function<Duration()> time_left) {
+                     std::function<Duration()> time_left, WorkLimit limit) {
   const uint64_t id = NextRequestId();
-  std::string payload = EncodeCommand(id, type, request);
+  std::string payload = EncodeCommand(id, type, request, limit);
   // PD's own changes go on: they are small, and timestamps rest on them.
   if (leader_term == 0) {
     const size_t bytes = payload.size();
@@ -408,7 +407,11 @@ absl::Status Replica::ApplyCommand(const eraftpb::Entry& entry) {
       leader_.lessor().Grant(granted.id(), granted.ttl(), deps_.clock->Now());
     } else if (command.type == CommandType::kLeaseRevoke) {
       etcdserverpb::LeaseRevokeRequest request;
-      if (request.ParseFromString(command.payload)) leader_.lessor().Remove(request.id());
+      CHECK(request.ParseFromString(command.payload));
+      leader_.lessor().Remove(request.id());
+      if (std::holds_alternative<Unfinished>(*applied.response)) {
+        leader_.lessor().Grant(request.id(), kRevokedTtl, deps_.clock->Now());
+      }
     } else if (command.type == CommandType::kCompaction) {
       compactor_.OnCompactionApplied();
     } else if (command.type == CommandType::kMemberUpdate) {

@@ -34,7 +34,7 @@ class Replica final : public TransportReceiver {
   // DEADLINE_EXCEEDED.  Less than changes take, while many are under way: "too many requests".
   void Submit(CommandType type, const google::protobuf::MessageLite& request, uint64_t leader_term,
               Callback<absl::StatusOr<Response>> done,
-              std::function<Duration()> time_left = nullptr);
+              std::function<Duration()> time_left = nullptr, WorkLimit limit = WorkLimit::kNone);
   // OK once a read here sees everything that was answered before the call; inline when the lease
   // says so.
   void Linearize(Callback<absl::Status> done);

@@ -58,12 +58,43 @@ etcdserverpb::TxnRequest ToProtoTxn(Txn txn) {
   return request;
 }
 
-TxnResult ToResult(const etcdserverpb::TxnResponse& response) {
+TxnResult ToResult(const Response& answer) {
+  if (const auto* deletion = std::get_if<etcdserverpb::DeleteRangeResponse>(&answer)) {
+    return {true, deletion->header().revision(), deletion->deleted()};
+  }
+  const auto& response = std::get<etcdserverpb::TxnResponse>(answer);
   TxnResult result{response.succeeded(), response.header().revision(), 0};
   for (const auto& r : response.responses()) {
     if (r.has_response_delete_range()) result.deleted += r.response_delete_range().deleted();
   }
   return result;
+}
+
+absl::StatusOr<RangeResult> ReadKeys(const StateMachine& machine, const KeyRange& range,
+                                     const RangeOptions& options, WorkBudget* budget) {
+  StateMachine::ReadView view = machine.TakeSnapshot();
+  ASSIGN_OR_RETURN(int64_t revision, view.Resolve(options.revision));
+  const size_t limit = options.limit > 0 ? static_cast<size_t>(options.limit) : SIZE_MAX;
+  RangeResult result;
+  result.revision = view.revision;
+  RETURN_IF_ERROR(View(*view.snapshot, revision, budget).Collect(range, false, [&](KeyValue kv) {
+    ++result.count;
+    result.more = result.kvs.size() == limit;
+    if (!result.more) result.kvs.push_back(std::move(kv));
+    return !result.more;
+  }));
+  return result;
+}
+
+// By the members' stored attributes, which may predate this process.
+int NewestAnnouncedFormat(MetaStore* store) {
+  const auto found = store->RangeLocal(KeyRange::Prefix(KeyRoot(store->cluster_id()) + "member/"));
+  int newest = 0;
+  if (!found.ok()) return newest;
+  for (const KeyValue& kv : found->kvs) {
+    if (kv.key.ends_with("git_hash")) newest = std::max(newest, FormatOfMember(kv.value));
+  }
+  return newest;
 }
 
 // A watch of PD's own parts; takes whatever comes.
@@ -130,6 +161,8 @@ absl::StatusOr<std::unique_ptr<ReplicatedStore>> ReplicatedStore::Create(StoreOp
   replica_deps.events = store.get();
   replica_deps.observer = store->deps_.observer;
   ASSIGN_OR_RETURN(store->replica_, Replica::Create(store->options_.replica, replica_deps, seed));
+  store->requests_ = std::make_unique<ClientRequests>(store->replica_.get(), store->deps_.strand,
+                                                      store->deps_.pool, &store->cluster_format_);
   store->LoadClusterId();
   RETURN_IF_ERROR(store->LoadFormat());
   PeerUrls peers;
@@ -162,18 +195,7 @@ void ReplicatedStore::FillHeader(etcdserverpb::ResponseHeader* header) const {
 
 absl::StatusOr<RangeResult> ReplicatedStore::RangeLocal(const KeyRange& range,
                                                         const RangeOptions& options) {
-  StateMachine::ReadView view = deps_.storage->machine()->TakeSnapshot();
-  ASSIGN_OR_RETURN(int64_t revision, view.Resolve(options.revision));
-  const size_t limit = options.limit > 0 ? static_cast<size_t>(options.limit) : SIZE_MAX;
-  RangeResult result;
-  result.revision = view.revision;
-  RETURN_IF_ERROR(View(*view.snapshot, revision).Scan(range, false, [&](KeyValue kv) {
-    ++result.count;
-    if (result.kvs.size() < limit) result.kvs.push_back(std::move(kv));
-    return true;
-  }));
-  result.more = result.count > static_cast<int64_t>(result.kvs.size());
-  return result;
+  return ReadKeys(machine(), range, options, /*budget=*/nullptr);
 }
 
 void ReplicatedStore::Range(KeyRange range, RangeOptions options,
@@ -181,23 +203,34 @@ void ReplicatedStore::Range(KeyRange range, RangeOptions options,
   replica_->Linearize([this, range = std::move(range), options,
                        done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return std::move(done)(std::move(status));
-    std::move(done)(RangeLocal(range, options));
+    const auto read = [this, range, options](WorkBudget* budget) {
+      return ReadKeys(machine(), range, options, budget);
+    };
+    requests_->Read<RangeResult>({options.tenant}, range.key.size() + range.end.size(), read,
+                                 std::move(done));
   });
 }
 
 void ReplicatedStore::Commit(Txn txn, Callback<absl::StatusOr<TxnResult>> done) {
   const uint64_t term = txn.leader_term;
+  const Client client{txn.tenant};
+  const bool lone_deletion =
+      txn.when.empty() && txn.then.size() == 1 && txn.then[0].kind == Op::Kind::kDelete;
   etcdserverpb::TxnRequest request = ToProtoTxn(std::move(txn));
   constexpr int kMaxOwnOps = 16'384;  // A whole access table is replaced at once.
   absl::Status bad = term == 0 ? CheckTxn(request) : CheckTxn(request, kMaxOwnOps);
   if (!bad.ok()) return std::move(done)(std::move(bad));
-  replica_->Submit(CommandType::kTxn, request, term,
-                   [this, begun = deps_.clock->Now(),
-                    done = std::move(done)](absl::StatusOr<Response> response) mutable {
-                     deps_.timings->OnCommitted(response.ok(), deps_.clock->Now() - begun);
-                     if (!response.ok()) return std::move(done)(response.status());
-                     std::move(done)(ToResult(std::get<etcdserverpb::TxnResponse>(*response)));
-                   });
+  auto answer = [this, begun = deps_.clock->Now(),
+                 done = std::move(done)](absl::StatusOr<Response> response) mutable {
+    deps_.timings->OnCommitted(response.ok(), deps_.clock->Now() - begun);
+    if (!response.ok()) return std::move(done)(response.status());
+    std::move(done)(ToResult(*response));
+  };
+  if (term != 0) return replica_->Submit(CommandType::kTxn, request, term, std::move(answer));
+  if (!lone_deletion)
+    return requests_->Change(client, CommandType::kTxn, request, std::move(answer));
+  requests_->Change(client, CommandType::kDeleteRange, request.success(0).request_delete_range(),
+                    std::move(answer));
 }
 
 std::unique_ptr<WatchHandle> ReplicatedStore::Watch(WatchOptions options,
@@ -302,7 +335,7 @@ absl::Status ReplicatedStore::LoadFormat() {
   // The leader reports a damaged record, which can be repaired only while the members run.
   if (found.kvs.empty() || !absl::SimpleAtoi(found.kvs[0].value, &format)) return absl::OkStatus();
   // A format that no member has announced is damage too: an etcd client has written it.
-  if (format > kCurrentFormat && format > NewestAnnouncedFormat()) return absl::OkStatus();
+  if (format > kCurrentFormat && format > NewestAnnouncedFormat(this)) return absl::OkStatus();
   RETURN_IF_ERROR(CheckServerFormat("this pd-server", kCurrentFormat, format));
   cluster_format_ = format;
   return format > kLegacyFormat ? LockOutLegacyRelease(&engine()) : absl::OkStatus();

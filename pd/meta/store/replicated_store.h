@@ -8,6 +8,7 @@
 
 #include "pd/meta/meta_store.h"
 #include "pd/meta/replica/replica.h"
+#include "pd/meta/store/client_requests.h"
 #include "pd/meta/store/storage.h"
 
 namespace tikv::pd::meta {
@@ -34,6 +35,7 @@ struct StoreDeps {
   FileSystem* fs = nullptr;
   Executor* strand = nullptr;        // Of the replica and of listeners' calls.
   Executor* watch_strand = nullptr;  // Of watches' sinks.
+  TaskRunner* pool = nullptr;        // For large reads.
   Transport* transport = nullptr;
   Storage* storage = nullptr;  // Initialized.
   Timings* timings = nullptr;
@@ -70,6 +72,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
 
   // --- For the etcd services ----------------------------------------------------------------
   Replica& replica() { return *replica_; }
+  ClientRequests& requests() { return *requests_; }
   StateMachine& machine() { return *deps_.storage->machine(); }
   WatchHub& hub() { return *hub_; }
   engine::KvEngine& engine() { return *deps_.storage->engine(); }
@@ -108,6 +111,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   void OnBecomeLeader(uint64_t term) override;
   void OnLoseLeadership(uint64_t term) override;
   void OnLeaderChanged(uint64_t leader) override;
+  void OnLeaseExpired(int64_t lease, uint64_t term) override { requests_->Expire(lease, term); }
   void OnApplied(const std::vector<Event>& events) override;
   void OnReplaced() override;
   void OnMembersChanged() override;
@@ -125,9 +129,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   void PutAttributes();
   void YieldToPriority();
 
-  Member ToMember(const etcdserverpb::Member& member) const;
   void ReadAttributes(std::vector<Member>* members) const;
-  int NewestAnnouncedFormat();  // By the stored attributes, which may predate this process.
 
   const StoreOptions options_;
   const StoreDeps deps_;
@@ -136,6 +138,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   std::function<void()> on_followed_change_ = [] {};
   std::unique_ptr<WatchHub> hub_;
   std::unique_ptr<Replica> replica_;
+  std::unique_ptr<ClientRequests> requests_;
   std::atomic<uint64_t> cluster_id_{0};
   std::atomic<int> cluster_format_{0};
   std::atomic<uint64_t> announced_term_{0};

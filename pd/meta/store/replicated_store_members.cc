@@ -1,5 +1,4 @@
 // The members as PD shows them: the replicated list, and attributes under PD's own keys.
-#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/store/replicated_store.h"
@@ -41,9 +40,7 @@ void SetBuild(const StoreOptions& options, Member* self) {
   self->deploy_path = options.deploy_path;
 }
 
-}  // namespace
-
-Member ReplicatedStore::ToMember(const etcdserverpb::Member& m) const {
+Member ToMember(const etcdserverpb::Member& m) {
   Member member;
   member.id = m.id();
   member.name = m.name();
@@ -52,6 +49,8 @@ Member ReplicatedStore::ToMember(const etcdserverpb::Member& m) const {
   member.is_learner = m.islearner();
   return member;
 }
+
+}  // namespace
 
 void ReplicatedStore::ReadAttributes(std::vector<Member>* members) const {
   const std::string root = KeyRoot(cluster_id()) + "member/";
@@ -67,16 +66,6 @@ void ReplicatedStore::ReadAttributes(std::vector<Member>* members) const {
       }
     }
   }
-}
-
-int ReplicatedStore::NewestAnnouncedFormat() {
-  const auto found = RangeLocal(KeyRange::Prefix(KeyRoot(cluster_id()) + "member/"), {});
-  int newest = 0;
-  if (!found.ok()) return newest;
-  for (const KeyValue& kv : found->kvs) {
-    if (kv.key.ends_with(kGitHash)) newest = std::max(newest, FormatOfMember(kv.value));
-  }
-  return newest;
 }
 
 std::vector<Member> ReplicatedStore::Members() const {

@@ -77,6 +77,7 @@ struct Node {
     deps.fs = &fs;
     deps.strand = strand.get();
     deps.watch_strand = watch_strand.get();
+    deps.pool = watch_strand.get();
     deps.transport = &port;
     deps.storage = storage.get();
     deps.timings = &timings;

@@ -25,6 +25,8 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   }
 
   void Start(const rpc::CallContext& call) {
+    if (context_->authorizer != nullptr)
+      client_.tenant = context_->authorizer->Identify(call).tenant();
     call.OnCancel([self = shared_from_this()] { self->GiveUp(); });
     Put();
   }
@@ -41,7 +43,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     put->set_value(value_);
     put->set_lease(lease_);
     txn.add_failure()->mutable_request_range()->set_key(place_.key);
-    Submit<TxnResponse>(context_, meta::CommandType::kTxn, txn,
+    Submit<TxnResponse>(context_, client_, meta::CommandType::kTxn, txn,
                         [self = shared_from_this()](absl::StatusOr<TxnResponse> response) {
                           self->OnPut(std::move(response));
                         });
@@ -60,7 +62,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     put.set_key(place_.key);
     put.set_value(value_);
     put.set_lease(lease_);
-    Submit<PutResponse>(context_, meta::CommandType::kPut, put,
+    Submit<PutResponse>(context_, client_, meta::CommandType::kPut, put,
                         [self = shared_from_this()](absl::StatusOr<PutResponse> done) {
                           done.ok() ? self->Look() : self->Finish(done.status());
                         });
@@ -123,7 +125,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     Finish(Cancelled("the caller is gone"));
     DeleteRangeRequest request;
     request.set_key(place_.key);
-    Submit<DeleteRangeResponse>(context_, meta::CommandType::kDeleteRange, request,
+    Submit<DeleteRangeResponse>(context_, client_, meta::CommandType::kDeleteRange, request,
                                 [](absl::StatusOr<DeleteRangeResponse>) {});
   }
 
@@ -131,6 +133,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   const std::string name_;
   const int64_t lease_;
   const std::string value_;
+  meta::Client client_;
   Place place_;
   std::mutex mutex_;  // Guards what follows.
   Callback<absl::StatusOr<Place>> done_;
@@ -146,10 +149,11 @@ void Acquire(EtcdContext* context, const std::string& name, int64_t lease, const
   std::make_shared<Waiting>(context, name, lease, value, std::move(done))->Start(call);
 }
 
-absl::StatusOr<std::optional<meta::KeyValue>> Owner(EtcdContext* context, const std::string& name) {
+absl::StatusOr<std::optional<meta::KeyValue>> Owner(EtcdContext* context, const std::string& name,
+                                                    meta::WorkBudget* budget) {
   auto state = context->store->machine().TakeSnapshot();
   std::optional<meta::KeyValue> owner;
-  RETURN_IF_ERROR(meta::View(*state.snapshot, state.revision)
+  RETURN_IF_ERROR(meta::View(*state.snapshot, state.revision, budget)
                       .Scan(meta::KeyRange::Prefix(Prefix(name)), false, [&](meta::KeyValue kv) {
                         if (!owner || kv.create_revision < owner->create_revision) {
                           owner = std::move(kv);

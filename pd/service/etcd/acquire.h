@@ -20,6 +20,7 @@ void Acquire(EtcdContext* context, const std::string& name, int64_t lease, const
              const rpc::CallContext& call, Callback<absl::StatusOr<Place>> done);
 
 // The oldest place of `name`: its owner; nullopt when there is none.  Reads this member's state.
-absl::StatusOr<std::optional<meta::KeyValue>> Owner(EtcdContext* context, const std::string& name);
+absl::StatusOr<std::optional<meta::KeyValue>> Owner(EtcdContext* context, const std::string& name,
+                                                    meta::WorkBudget* budget);
 
 }  // namespace tikv::pd::etcd

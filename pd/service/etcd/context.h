@@ -53,9 +53,9 @@ struct Reply {
   void operator()(absl::StatusOr<Response> outcome) && { std::move(done)(std::move(outcome)); }
 
   Callback<absl::StatusOr<Response>> done;
-  std::function<Duration()> time_left;  // Until the client gives up; null: it is not known.
-  std::optional<int> caller_format;     // See FormatOfCaller.
-  access::Caller caller;                // Its name and address are valid until the method returns.
+  meta::Client client;
+  std::optional<int> caller_format;  // See FormatOfCaller.
+  access::Caller caller;             // Its name and address are valid until the method returns.
 };
 
 // One unary method, on gRPC and on the JSON gateway.
@@ -83,11 +83,12 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
               if (response.ok()) context->store->FillHeader(response->mutable_header());
               responder.Finish(response);
             };
-        reply.time_left = [call] {
+        reply.client.time_left = [call] {
           return call.cancelled() ? Duration::zero() : call.time_left().value_or(Duration::max());
         };
         reply.caller_format = FormatOfCaller(call.Find("user-agent").value_or(""));
         if (context->authorizer != nullptr) reply.caller = context->authorizer->Identify(call);
+        reply.client.tenant = reply.caller.tenant();
         method(context, request, std::move(reply));
       });
   if (!member_names.empty()) rpc::RestrictToMembers(context->server, grpc_path, member_names);
@@ -106,6 +107,7 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
           responder.Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
         };
     if (context->authorizer != nullptr) reply.caller = context->authorizer->Identify(request);
+    reply.client.tenant = reply.caller.tenant();
     method(context, message, std::move(reply));
   });
 }
@@ -114,20 +116,36 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
 // on the pool.  `serializable`: at once.
 void ReadWhenReady(EtcdContext* context, bool serializable, Callback<absl::Status> read);
 
+// Answers with what `read` returns once reads are up to date; see ClientRequests::Read.
+template <class Response, class Function>
+void ServeRead(EtcdContext* context, bool serializable, size_t request_bytes, Function read,
+               Reply<Response> reply) {
+  ReadWhenReady(context, serializable,
+                [context, request_bytes, read = std::move(read),
+                 reply = std::move(reply)](absl::Status ready) mutable {
+                  if (!ready.ok()) return std::move(reply)(ready);
+                  context->store->requests().Read<Response>(reply.client, request_bytes,
+                                                            std::move(read), std::move(reply.done));
+                });
+}
+
 // A change through the log; the response of this type, with its header filled in.
+template <class Response>
+void Submit(EtcdContext* context, meta::Client client, meta::CommandType type,
+            const google::protobuf::MessageLite& request, Callback<absl::StatusOr<Response>> done) {
+  context->store->requests().Change(
+      std::move(client), type, request,
+      [context, done = std::move(done)](absl::StatusOr<meta::Response> response) mutable {
+        if (!response.ok()) return std::move(done)(response.status());
+        Response typed = std::get<Response>(*std::move(response));
+        context->store->FillHeader(typed.mutable_header());
+        std::move(done)(std::move(typed));
+      });
+}
 template <class Response>
 void Submit(EtcdContext* context, meta::CommandType type,
             const google::protobuf::MessageLite& request, Reply<Response> reply) {
-  std::function<Duration()> time_left = std::move(reply.time_left);
-  context->store->replica().Submit(
-      type, request, 0,
-      [context, reply = std::move(reply)](absl::StatusOr<meta::Response> response) mutable {
-        if (!response.ok()) return std::move(reply)(response.status());
-        Response typed = std::get<Response>(*std::move(response));
-        context->store->FillHeader(typed.mutable_header());
-        std::move(reply)(std::move(typed));
-      },
-      std::move(time_left));
+  Submit<Response>(context, std::move(reply.client), type, request, std::move(reply.done));
 }
 
 // One file each.

@@ -33,7 +33,8 @@ void DoProclaim(EtcdContext* context, const ProclaimRequest& request,
   put->set_value(request.value());
   put->set_lease(request.leader().lease());
   if (put->key().empty()) return std::move(reply)(NotLeader());
-  Submit<TxnResponse>(context, meta::CommandType::kTxn, txn,
+  const meta::Client client = reply.client;
+  Submit<TxnResponse>(context, client, meta::CommandType::kTxn, txn,
                       [reply = std::move(reply)](absl::StatusOr<TxnResponse> done) mutable {
                         if (!done.ok()) return std::move(reply)(done.status());
                         if (!done->succeeded()) return std::move(reply)(NotLeader());
@@ -47,7 +48,8 @@ void DoResign(EtcdContext* context, const ResignRequest& request, Reply<ResignRe
   TxnRequest txn = IfStillLeader(request.leader());
   if (request.leader().key().empty()) return std::move(reply)(NotLeader());
   txn.add_success()->mutable_request_delete_range()->set_key(request.leader().key());
-  Submit<TxnResponse>(context, meta::CommandType::kTxn, txn,
+  const meta::Client client = reply.client;
+  Submit<TxnResponse>(context, client, meta::CommandType::kTxn, txn,
                       [reply = std::move(reply)](absl::StatusOr<TxnResponse> done) mutable {
                         if (!done.ok()) return std::move(reply)(done.status());
                         ResignResponse response;
@@ -56,8 +58,9 @@ void DoResign(EtcdContext* context, const ResignRequest& request, Reply<ResignRe
                       });
 }
 
-absl::StatusOr<LeaderResponse> ReadLeader(EtcdContext* context, const std::string& name) {
-  ASSIGN_OR_RETURN(std::optional<meta::KeyValue> owner, Owner(context, name));
+absl::StatusOr<LeaderResponse> ReadLeader(EtcdContext* context, const std::string& name,
+                                          meta::WorkBudget* budget) {
+  ASSIGN_OR_RETURN(std::optional<meta::KeyValue> owner, Owner(context, name, budget));
   if (!owner) return NoLeader();
   LeaderResponse response;
   meta::ToProto(*std::move(owner), response.mutable_kv());
@@ -66,12 +69,8 @@ absl::StatusOr<LeaderResponse> ReadLeader(EtcdContext* context, const std::strin
 }
 
 void DoLeader(EtcdContext* context, const LeaderRequest& request, Reply<LeaderResponse> reply) {
-  ReadWhenReady(
-      context, false,
-      [context, name = request.name(), reply = std::move(reply)](absl::Status ready) mutable {
-        if (!ready.ok()) return std::move(reply)(ready);
-        std::move(reply)(ReadLeader(context, name));
-      });
+  ServeRead(context, /*serializable=*/false, request.ByteSizeLong(),
+            std::bind_front(ReadLeader, context, request.name()), std::move(reply));
 }
 
 using ObserveStream = rpc::TypedStream<LeaderResponse>;
@@ -100,7 +99,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
 
  private:
   void Send() {
-    absl::StatusOr<LeaderResponse> leader = ReadLeader(context_, name_);
+    absl::StatusOr<LeaderResponse> leader = ReadLeader(context_, name_, /*budget=*/nullptr);
     if (!leader.ok()) return;  // None at the moment.
     std::lock_guard lock(mutex_);
     if (std::exchange(sent_revision_, leader->kv().mod_revision()) == leader->kv().mod_revision()) {

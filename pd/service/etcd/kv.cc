@@ -15,19 +15,21 @@ namespace {
 using namespace etcdserverpb;
 using meta::CommandType;
 
-absl::StatusOr<RangeResponse> ReadRange(EtcdContext* context, const RangeRequest& request) {
+absl::StatusOr<RangeResponse> ReadRange(EtcdContext* context, const RangeRequest& request,
+                                        meta::WorkBudget* budget) {
   auto state = context->store->machine().TakeSnapshot();
   ASSIGN_OR_RETURN(int64_t revision, state.Resolve(request.revision()));
   ASSIGN_OR_RETURN(RangeResponse response,
-                   meta::ExecuteRange(meta::View(*state.snapshot, revision), request));
+                   meta::ExecuteRange(meta::View(*state.snapshot, revision, budget), request));
   response.mutable_header()->set_revision(state.revision);
   return response;
 }
 
-absl::StatusOr<TxnResponse> ReadTxn(EtcdContext* context, const TxnRequest& request) {
+absl::StatusOr<TxnResponse> ReadTxn(EtcdContext* context, const TxnRequest& request,
+                                    meta::WorkBudget* budget) {
   auto state = context->store->machine().TakeSnapshot();
   return meta::ExecuteReadOnlyTxn(request, state.compact_revision,
-                                  meta::View(*state.snapshot, state.revision));
+                                  meta::View(*state.snapshot, state.revision, budget));
 }
 
 bool IsSerializable(const TxnRequest& request) {
@@ -49,11 +51,8 @@ absl::Status CheckWrite(EtcdContext* context, const Request& request,
 
 void ServeRange(EtcdContext* context, const RangeRequest& request, Reply<RangeResponse> reply) {
   if (absl::Status bad = meta::CheckRange(request); !bad.ok()) return std::move(reply)(bad);
-  ReadWhenReady(context, request.serializable(),
-                [context, request, reply = std::move(reply)](absl::Status ready) mutable {
-                  if (!ready.ok()) return std::move(reply)(ready);
-                  std::move(reply)(ReadRange(context, request));
-                });
+  ServeRead(context, request.serializable(), request.ByteSizeLong(),
+            std::bind_front(ReadRange, context, request), std::move(reply));
 }
 
 void ServePut(EtcdContext* context, const PutRequest& request, Reply<PutResponse> reply) {
@@ -79,11 +78,8 @@ void ServeTxn(EtcdContext* context, const TxnRequest& request, Reply<TxnResponse
   if (!meta::IsReadOnly(request)) {
     return Submit<TxnResponse>(context, CommandType::kTxn, request, std::move(reply));
   }
-  ReadWhenReady(context, IsSerializable(request),
-                [context, request, reply = std::move(reply)](absl::Status ready) mutable {
-                  if (!ready.ok()) return std::move(reply)(ready);
-                  std::move(reply)(ReadTxn(context, request));
-                });
+  ServeRead(context, IsSerializable(request), request.ByteSizeLong(),
+            std::bind_front(ReadTxn, context, request), std::move(reply));
 }
 
 void ServeCompact(EtcdContext* context, const CompactionRequest& request,

@@ -38,60 +38,57 @@ void Grant(EtcdContext* context, const LeaseGrantRequest& asked, Reply<LeaseGran
   Submit<LeaseGrantResponse>(context, CommandType::kLeaseGrant, request, std::move(reply));
 }
 
+// `seconds` is what the leader says is left, or -1.
+absl::StatusOr<LeaseTimeToLiveResponse> DescribeLease(EtcdContext* context,
+                                                      const LeaseTimeToLiveRequest& request,
+                                                      int64_t seconds, meta::WorkBudget* budget) {
+  LeaseTimeToLiveResponse response;
+  response.set_id(request.id());
+  response.set_ttl(-1);
+  const auto state = context->store->machine().TakeSnapshot();
+  ASSIGN_OR_RETURN(const auto granted, meta::ReadLeaseTtl(*state.snapshot, request.id()));
+  if (seconds < 0 || !granted) return response;
+  response.set_ttl(seconds);
+  response.set_grantedttl(*granted);
+  if (!request.keys()) return response;
+  ASSIGN_OR_RETURN(auto keys, meta::AttachedKeys(*state.snapshot, request.id(), budget));
+  for (std::string& key : keys) response.add_keys(std::move(key));
+  return response;
+}
+
 void TimeToLive(EtcdContext* context, const LeaseTimeToLiveRequest& request,
                 Reply<LeaseTimeToLiveResponse> reply) {
-  auto answer = [context, request,
-                 reply = std::move(reply)](absl::StatusOr<int64_t> seconds) mutable {
-    if (!seconds.ok() && !absl::IsNotFound(seconds.status())) {
-      return std::move(reply)(seconds.status());
-    }
-    LeaseTimeToLiveResponse response;
-    response.set_id(request.id());
-    response.set_ttl(-1);
-    auto state = context->store->machine().TakeSnapshot();
-    if (seconds.ok()) {
-      auto leases = meta::ReadLeases(*state.snapshot);
-      if (!leases.ok()) return std::move(reply)(leases.status());
-      if (auto it = leases->find(request.id()); it != leases->end()) {
-        response.set_ttl(*seconds);
-        response.set_grantedttl(it->second);
-      }
-    }
-    if (request.keys() && response.ttl() >= 0) {
-      auto keys = meta::AttachedKeys(*state.snapshot, request.id());
-      if (!keys.ok()) return std::move(reply)(keys.status());
-      for (std::string& key : *keys) response.add_keys(std::move(key));
-    }
-    std::move(reply)(std::move(response));
-  };
   context->store->replica().AskLease(
       meta::CallMethod::kLeaseRemaining, request.id(),
-      [context, answer = std::move(answer)](absl::StatusOr<int64_t> seconds) mutable {
+      [context, request, reply = std::move(reply)](absl::StatusOr<int64_t> seconds) mutable {
+        if (!seconds.ok() && !absl::IsNotFound(seconds.status())) {
+          return std::move(reply)(seconds.status());
+        }
         // The leader may know of a lease whose grant has not reached us yet.
-        ReadWhenReady(
-            context, false,
-            [seconds = std::move(seconds), answer = std::move(answer)](absl::Status ready) mutable {
-              answer(ready.ok() ? std::move(seconds) : std::move(ready));
-            });
+        ServeRead(context, /*serializable=*/false, request.ByteSizeLong(),
+                  std::bind_front(DescribeLease, context, request, seconds.value_or(-1)),
+                  std::move(reply));
       });
 }
 
+// `owner`: only the leases of this name.
+absl::StatusOr<LeaseLeasesResponse> LeasesOf(EtcdContext* context,
+                                             const std::optional<std::string>& owner,
+                                             meta::WorkBudget* budget) {
+  const meta::StateMachine& machine = context->store->machine();
+  ASSIGN_OR_RETURN(const auto leases, meta::ReadLeases(*machine.TakeSnapshot().snapshot, budget));
+  LeaseLeasesResponse response;
+  for (const auto& [id, ttl] : leases) {
+    if (!owner || machine.lease_owners().Find(id) == owner) response.add_leases()->set_id(id);
+  }
+  return response;
+}
+
 void ListLeases(EtcdContext* context, const LeaseLeasesRequest&, Reply<LeaseLeasesResponse> reply) {
-  std::string name(reply.caller.name);
-  ReadWhenReady(
-      context, false,
-      [context, name = std::move(name), reply = std::move(reply)](absl::Status ready) mutable {
-        if (!ready.ok()) return std::move(reply)(ready);
-        auto leases = meta::ReadLeases(*context->store->machine().TakeSnapshot().snapshot);
-        if (!leases.ok()) return std::move(reply)(leases.status());
-        LeaseLeasesResponse response;
-        const meta::LeaseOwners& owners = context->store->machine().lease_owners();
-        for (const auto& [id, ttl] : *leases) {
-          if (!reply.caller.enforced() || owners.Find(id) == name)
-            response.add_leases()->set_id(id);
-        }
-        std::move(reply)(std::move(response));
-      });
+  std::optional<std::string> owner;
+  if (reply.caller.enforced()) owner = reply.caller.name;
+  ServeRead(context, /*serializable=*/false, 0, std::bind_front(LeasesOf, context, owner),
+            std::move(reply));
 }
 
 using KeepAliveStream = rpc::TypedStream<LeaseKeepAliveResponse>;

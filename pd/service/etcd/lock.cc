@@ -25,8 +25,9 @@ void DoUnlock(EtcdContext* context, const UnlockRequest& request, Reply<UnlockRe
   if (request.key().empty()) return std::move(reply)(meta::ErrEmptyKey());
   etcdserverpb::DeleteRangeRequest del;
   del.set_key(request.key());
+  const meta::Client client = reply.client;
   Submit<etcdserverpb::DeleteRangeResponse>(
-      context, meta::CommandType::kDeleteRange, del,
+      context, client, meta::CommandType::kDeleteRange, del,
       [reply = std::move(reply)](absl::StatusOr<etcdserverpb::DeleteRangeResponse> done) mutable {
         if (!done.ok()) return std::move(reply)(done.status());
         UnlockResponse response;

@@ -1,11 +1,11 @@
 // etcdserverpb.Watch: many watches on one stream.
 #include <map>
 
-#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/mvcc/range.h"
 #include "pd/service/etcd/context.h"
+#include "pd/service/etcd/watch_shares.h"
 
 namespace tikv::pd::etcd {
 namespace {
@@ -24,23 +24,6 @@ constexpr int64_t kNoWatch = -1;
 size_t WeightOf(const WatchCreateRequest& request) {
   return 1 + (request.key().size() + request.range_end().size()) / 1024;
 }
-
-// Gives each restricted name a part of the member's watches, over all its streams.  Thread-safe.
-class WatchShares {
- public:
-  std::shared_ptr<meta::Bound> Of(const access::Caller& caller) {
-    if (!caller.enforced()) return std::make_shared<meta::Bound>(SIZE_MAX);
-    const MutexLock lock(&mutex_);
-    std::erase_if(shares_, [](const auto& entry) { return entry.second.use_count() == 1; });
-    std::shared_ptr<meta::Bound>& share = shares_[std::string(caller.name)];
-    if (share == nullptr) share = std::make_shared<meta::Bound>(kMaxWatches / 20);
-    return share;
-  }
-
- private:
-  Mutex mutex_;
-  std::map<std::string, std::shared_ptr<meta::Bound>> shares_ ABSL_GUARDED_BY(mutex_);
-};
 
 // One watch's way to the stream.  Called on the watch strand; Close may come from a loop.
 class Sink : public meta::WatchSink {
@@ -90,8 +73,10 @@ class Sink : public meta::WatchSink {
     }
     if (response.events_size() > 0) Send(response);
     quiet_ = response.events_size() == 0;
-    return stream_.pending_bytes() < kMaxPendingBytes;
+    return !IsFull();
   }
+
+  bool IsFull() const override { return stream_.pending_bytes() >= kMaxPendingBytes; }
 
   void OnCompacted(int64_t compact_revision) override {
     WatchResponse response = Make(context_->store->revision());
@@ -294,7 +279,7 @@ class Handler : public rpc::TypedStreamHandler<WatchRequest> {
 void RegisterWatch(EtcdContext* context) {
   rpc::Stream<WatchRequest, WatchResponse>(
       *context->server, "/etcdserverpb.Watch/Watch",
-      [context, shares = std::make_shared<WatchShares>()](
+      [context, shares = std::make_shared<WatchShares>(kMaxWatches / 20)](
           WatchStream stream,
           const rpc::CallContext& call) -> std::unique_ptr<rpc::TypedStreamHandler<WatchRequest>> {
         const bool require_leader = call.Find("hasleader") == "true";

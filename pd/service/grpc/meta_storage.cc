@@ -1,3 +1,4 @@
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
@@ -19,6 +20,11 @@ void FillHeader(uint64_t cluster_id, int64_t revision, meta_storagepb::ResponseH
 absl::Status CheckCluster(Cluster* cluster, const meta_storagepb::RequestHeader& header) {
   const uint64_t id = header.cluster_id();
   return id == 0 ? absl::OkStatus() : CheckClusterId(cluster->cluster_id(), id);
+}
+
+std::string TenantOfCall(Cluster* cluster, const rpc::CallContext& call) {
+  const access::Authorizer* authorizer = cluster->host().authorizer;
+  return authorizer == nullptr ? "" : authorizer->Identify(call).tenant();
 }
 
 void SendEvents(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
@@ -57,12 +63,15 @@ absl::StatusOr<MetaWatch> WatchRange(Cluster* cluster, const meta_storagepb::Wat
                                      std::bind_front(SendEvents, stream, cluster->cluster_id()));
 }
 
-// Reads the range, then makes the change: the reply shows what was there before.
+// Makes the change.  With `prev_kv` it first reads the range, to show what was there before.
 template <class Response>
 void ReadThenCommit(
-    Cluster* cluster, meta::KeyRange range, meta::Txn txn, rpc::Responder<Response> responder,
+    Cluster* cluster, meta::KeyRange range, bool prev_kv, meta::Txn txn,
+    rpc::Responder<Response> responder,
     std::function<void(const meta::RangeResult&, const meta::TxnResult&, Response*)> fill) {
   meta::MetaStore* store = cluster->host().meta;
+  txn.tenant = TenantOfCall(cluster, responder.context());
+  const meta::RangeOptions options{.tenant = txn.tenant};
   auto commit = [store, txn = std::move(txn), responder = std::move(responder),
                  fill = std::move(fill)](absl::StatusOr<meta::RangeResult> before) mutable {
     if (!before.ok()) return responder.Fail(before.status());
@@ -75,7 +84,8 @@ void ReadThenCommit(
                     responder.Reply(r);
                   });
   };
-  store->Range(std::move(range), {}, std::move(commit));
+  if (!prev_kv) return commit(meta::RangeResult());
+  store->Range(std::move(range), options, std::move(commit));
 }
 
 void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
@@ -83,6 +93,7 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
   meta::RangeOptions options;
   options.revision = request.revision();
   options.limit = request.limit();
+  options.tenant = TenantOfCall(cluster, responder.context());
   cluster->host().meta->Range(NarrowToKeyspace({request.key(), request.range_end()}), options,
                               [id = cluster->cluster_id(), responder = std::move(responder)](
                                   absl::StatusOr<meta::RangeResult> result) mutable {
@@ -91,7 +102,7 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
                                 FillHeader(id, result->revision, r.mutable_header());
                                 r.set_count(result->count);
                                 r.set_more(result->more);
-                                for (const auto& kv : result->kvs) ToProto(kv, r.add_kvs());
+                                for (auto& kv : result->kvs) ToProto(std::move(kv), r.add_kvs());
                                 responder.Reply(r);
                               });
 }
@@ -105,6 +116,7 @@ void GetRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
   meta::Txn txn;
   txn.when = {meta::Compare::Missing(kControllerKey)};
   txn.then = {meta::Op::Put(kControllerKey, kControllerDefaults)};
+  txn.tenant = TenantOfCall(cluster, responder.context());
   cluster->host().meta->Commit(std::move(txn), [cluster, request, responder = std::move(responder)](
                                                    absl::StatusOr<meta::TxnResult>) mutable {
     ReadRange(cluster, request, std::move(responder));
@@ -117,12 +129,12 @@ void PutKey(Cluster* cluster, const meta_storagepb::PutRequest& request,
   meta::Txn txn;
   txn.then = {meta::Op::Put(request.key(), request.value(), request.lease())};
   ReadThenCommit<meta_storagepb::PutResponse>(
-      cluster, meta::KeyRange::Single(request.key()), std::move(txn), std::move(responder),
-      [id = cluster->cluster_id(), prev = request.prev_kv()](const meta::RangeResult& before,
-                                                             const meta::TxnResult& result,
-                                                             meta_storagepb::PutResponse* r) {
+      cluster, meta::KeyRange::Single(request.key()), request.prev_kv(), std::move(txn),
+      std::move(responder),
+      [id = cluster->cluster_id()](const meta::RangeResult& before, const meta::TxnResult& result,
+                                   meta_storagepb::PutResponse* r) {
         FillHeader(id, result.revision, r->mutable_header());
-        if (prev && !before.kvs.empty()) ToProto(before.kvs.front(), r->mutable_prev_kv());
+        if (!before.kvs.empty()) ToProto(before.kvs.front(), r->mutable_prev_kv());
       });
 }
 
@@ -132,13 +144,12 @@ void DeleteRange(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
   meta::Txn txn;
   txn.then = {meta::Op::DeleteRange({request.key(), request.range_end()})};
   ReadThenCommit<meta_storagepb::DeleteResponse>(
-      cluster, {request.key(), request.range_end()}, std::move(txn), std::move(responder),
-      [id = cluster->cluster_id(), prev = request.prev_kv()](const meta::RangeResult& before,
-                                                             const meta::TxnResult& result,
-                                                             meta_storagepb::DeleteResponse* r) {
+      cluster, {request.key(), request.range_end()}, request.prev_kv(), std::move(txn),
+      std::move(responder),
+      [id = cluster->cluster_id()](const meta::RangeResult& before, const meta::TxnResult& result,
+                                   meta_storagepb::DeleteResponse* r) {
         FillHeader(id, result.revision, r->mutable_header());
         r->set_deleted(result.deleted);
-        if (!prev) return;
         for (const auto& kv : before.kvs) ToProto(kv, r->add_prev_kvs());
       });
 }

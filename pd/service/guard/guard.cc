@@ -38,8 +38,15 @@ std::optional<Facts::Bounds> BoundsOf(Cluster* cluster, uint64_t id) {
 
 class Guard::CheckedStream final : public rpc::StreamHandler {
  public:
-  CheckedStream(Guard* guard, rpc::ServerStream stream, std::unique_ptr<rpc::StreamHandler> inner)
-      : guard_(guard), stream_(std::move(stream)), inner_(std::move(inner)) {}
+  CheckedStream(Guard* guard, rpc::ServerStream stream, std::unique_ptr<rpc::StreamHandler> inner,
+                std::shared_ptr<meta::Bound> share)
+      : guard_(guard),
+        stream_(std::move(stream)),
+        inner_(std::move(inner)),
+        share_(std::move(share)) {}
+  ~CheckedStream() override {
+    if (share_ != nullptr) share_->Return(1);
+  }
 
   void OnMessage(std::string_view message) override {
     const absl::Status status = guard_->CheckRpc(stream_.context(), message);
@@ -69,6 +76,7 @@ class Guard::CheckedStream final : public rpc::StreamHandler {
   Guard* const guard_;
   const rpc::ServerStream stream_;
   const std::unique_ptr<rpc::StreamHandler> inner_;
+  const std::shared_ptr<meta::Bound> share_;  // That counts this stream; may be null.
 };
 
 Guard::Guard(Cluster* cluster, meta::ReplicatedStore* store, uint64_t quota_bytes)
@@ -78,7 +86,8 @@ Guard::Guard(Cluster* cluster, meta::ReplicatedStore* store, uint64_t quota_byte
       quota_bytes_(quota_bytes),
       facts_{[store](int64_t id) { return store->machine().lease_owners().Find(id); },
              std::bind_front(BoundsOf, cluster), std::bind_front(HasOwnGc, store)},
-      changes_(cluster->host().clock, &authorizer_->audit()) {}
+      changes_(cluster->host().clock, &authorizer_->audit()),
+      watch_streams_(kMaxTenantWatchStreams) {}
 
 void Guard::Install(rpc::Server* server, http::Router* router) {
   rpc::WrapHandlers(server, [this](const std::string& path, rpc::UnaryHandler* unary,
@@ -93,8 +102,7 @@ void Guard::Install(rpc::Server* server, http::Router* router) {
     }
     *factory = [this, make = std::move(*factory)](const rpc::ServerStream& stream,
                                                   const rpc::CallContext& call) {
-      std::unique_ptr<rpc::StreamHandler> inner = make(stream, call);
-      return inner ? std::make_unique<CheckedStream>(this, stream, std::move(inner)) : nullptr;
+      return OpenStream(make, stream, call);
     };
   });
   router->WrapHandlers([this](const std::string& route, http::Handler* handler) {
@@ -107,6 +115,23 @@ void Guard::Install(rpc::Server* server, http::Router* router) {
                    : http::Response::Text(403, fmt::format("{}\n", Message(status))));
     };
   });
+}
+
+std::unique_ptr<rpc::StreamHandler> Guard::OpenStream(const rpc::StreamFactory& make,
+                                                      const rpc::ServerStream& stream,
+                                                      const rpc::CallContext& call) {
+  std::unique_ptr<rpc::StreamHandler> inner = make(stream, call);
+  if (inner == nullptr) return nullptr;
+  std::shared_ptr<meta::Bound> share;
+  if (call.path() == "/meta_storagepb.MetaStorage/Watch" ||
+      call.path() == "/v3electionpb.Election/Observe") {
+    share = watch_streams_.Of(authorizer_->Identify(call));
+    if (!share->Take(1)) {
+      share = nullptr;
+      stream.Finish(ResourceExhausted("this name has too many watches"));
+    }
+  }
+  return std::make_unique<CheckedStream>(this, stream, std::move(inner), std::move(share));
 }
 
 absl::Status Guard::CheckRpc(const rpc::CallContext& call, std::string_view message) {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "lib/access/authorizer.h"
+#include "pd/service/etcd/watch_shares.h"
 #include "pd/service/guard/change_audit.h"
 #include "pd/service/guard/confinement.h"
 
@@ -43,6 +44,9 @@ class Guard {
   };
   using Parser = absl::FunctionRef<absl::Status(google::protobuf::Message*)>;
 
+  std::unique_ptr<rpc::StreamHandler> OpenStream(const rpc::StreamFactory& make,
+                                                 const rpc::ServerStream& stream,
+                                                 const rpc::CallContext& call);
   absl::Status CheckRpc(const rpc::CallContext& call, std::string_view message);
   absl::Status CheckHttp(std::string_view route, const http::Request& request);
   absl::Status Check(const Request& request, Parser parse);
@@ -54,6 +58,7 @@ class Guard {
   const uint64_t quota_bytes_;
   const Facts facts_;
   ChangeAudit changes_;
+  etcd::WatchShares watch_streams_;
 };
 
 }  // namespace tikv::pd::guard

@@ -13,8 +13,10 @@
 namespace tikv::pd::guard {
 
 inline constexpr size_t kMaxTenantRequestBytes = size_t{2} << 20;
-inline constexpr uint64_t kMaxTenantEtcdBytes = 128 << 20;  // One read may load them all.
+inline constexpr uint64_t kMaxTenantEtcdBytes = 128 << 20;
 inline constexpr size_t kMaxTenantLeases = 1'000;
+// Streams that are one watch each: those of MetaStorage and of elections.
+inline constexpr size_t kMaxTenantWatchStreams = 1'000;
 
 // ResourceExhausted if the request adds to the store, and that is half full, the tenant's etcd
 // keys take a sixteenth of `quota_bytes` or kMaxTenantEtcdBytes, or it has too many leases.  Sizes
