@@ -68,30 +68,43 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
                         });
   }
 
-  // Who is just ahead of us?
+  // The place just ahead of ours, as of a revision.
+  struct Ahead {
+    std::optional<meta::KeyValue> place;
+    int64_t revision = 0;
+  };
+
   void Look() {
-    context_->pool->Post([self = shared_from_this()] { self->LookNow(); });
+    context_->pool->Post([self = shared_from_this()] {
+      self->context_->store->requests().Read<Ahead>(self->client_, self->name_.size(),
+                                                    std::bind_front(&Waiting::FindAhead, self),
+                                                    std::bind_front(&Waiting::WaitFor, self));
+    });
   }
 
-  void LookNow() {
+  absl::StatusOr<Ahead> FindAhead(meta::WorkBudget* budget) const {
     auto state = context_->store->machine().TakeSnapshot();
     std::optional<meta::KeyValue> ahead;
     bool ours = false;
-    absl::Status status =
-        meta::View(*state.snapshot, state.revision)
-            .Scan(meta::KeyRange::Prefix(Prefix(name_)), true, [&](meta::KeyValue kv) {
-              ours = ours || (kv.key == place_.key && kv.create_revision == place_.create_revision);
-              if (kv.create_revision < place_.create_revision &&
-                  (!ahead || kv.create_revision > ahead->create_revision)) {
-                ahead = std::move(kv);
-              }
-              return true;
-            });
-    if (!status.ok()) return Finish(status);
-    if (!ours) return Finish(NotFound("etcdserver: requested lease not found"));
-    if (!ahead) return Finish(place_);
+    RETURN_IF_ERROR(meta::View(*state.snapshot, state.revision, budget)
+                        .Scan(meta::KeyRange::Prefix(Prefix(name_)), true, [&](meta::KeyValue kv) {
+                          ours = ours || (kv.key == place_.key &&
+                                          kv.create_revision == place_.create_revision);
+                          if (kv.create_revision < place_.create_revision &&
+                              (!ahead || kv.create_revision > ahead->create_revision)) {
+                            ahead = std::move(kv);
+                          }
+                          return true;
+                        }));
+    if (!ours) return NotFound("etcdserver: requested lease not found");
+    return Ahead{std::move(ahead), state.revision};
+  }
+
+  void WaitFor(absl::StatusOr<Ahead> ahead) {
+    if (!ahead.ok()) return Finish(ahead.status());
+    if (!ahead->place) return Finish(place_);
     auto watch = context_->store->Watch(
-        {.range = meta::KeyRange::Single(ahead->key), .start_revision = state.revision + 1},
+        {.range = meta::KeyRange::Single(ahead->place->key), .start_revision = ahead->revision + 1},
         [self = shared_from_this()](meta::WatchBatch batch) {
           const bool gone = batch.compact_revision != 0 ||
                             std::any_of(batch.events.begin(), batch.events.end(),
