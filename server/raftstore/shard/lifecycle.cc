@@ -107,6 +107,7 @@ void Lifecycle::StartChild(const SplitChild& child, PeerId id) {
   context_.regions->EndTransition(region);
   replica->size.bytes = child.approximate_bytes;
   replica->size.keys = child.approximate_keys;
+  replica->size.inherited = true;
   // The others wait for their time-out: the parent's leader is the natural first leader.
   if (child.parent_leads && !restarted) replica->peer->Campaign();
   on_child_(replica);

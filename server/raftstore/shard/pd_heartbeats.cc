@@ -65,8 +65,10 @@ void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
   *heartbeat.mutable_region() = peer.region();
   *heartbeat.mutable_leader() = peer.Self();
   heartbeat.set_term(peer.term());
-  heartbeat.set_approximate_size(replica->size.bytes);
-  heartbeat.set_approximate_keys(replica->size.keys);
+  if (!replica->size.inherited) {  // PD makes the same guess, and knows it for one.
+    heartbeat.set_approximate_size(replica->size.bytes);
+    heartbeat.set_approximate_keys(replica->size.keys);
+  }
   AddMembers(&peer, now, &heartbeat);
   AddFlow(replica, &heartbeat);
   dr_.AddStatus(replica, now, &heartbeat);

@@ -30,6 +30,8 @@ class Replica {
     uint64_t written_keys = 0;
     bool checking = false;
     bool stale = false;  // A compaction has removed data since.
+    // The figures are a part of those before a split, and so may count other tenants' data.
+    bool inherited = false;
   } size;
 
   struct Reported {  // PdHeartbeats

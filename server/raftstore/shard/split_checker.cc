@@ -1,6 +1,7 @@
 #include "server/raftstore/shard/split_checker.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/base/check.h"
 
@@ -81,6 +82,7 @@ void SplitChecker::OnSplit(Replica* replica, size_t parts) {
   CHECK_GT(parts, 1U);
   replica->size.bytes /= parts;
   replica->size.keys /= parts;
+  replica->size.inherited = true;
   replica->size.measured_at = MonotonicTime();
 }
 
@@ -112,7 +114,8 @@ void SplitChecker::OnMeasured(const SplitCheckResult& result) {
   // PD hears at once of a first figure, of a mass deletion, and of changes that matter to a quota.
   constexpr uint64_t kNotableBytes = uint64_t{8} << 20;
   const auto [less, more] = std::minmax(size.bytes, result.bytes);
-  if (size.bytes == 0 || result.bytes < size.bytes / 2 || more - less >= kNotableBytes) {
+  if (std::exchange(size.inherited, false) || size.bytes == 0 || result.bytes < size.bytes / 2 ||
+      more - less >= kNotableBytes) {
     peer.RequestHeartbeat();
     replicas_.MarkDirty(replica);
   }

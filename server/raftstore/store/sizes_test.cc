@@ -49,6 +49,18 @@ TEST_F(SizesTest, OfUnequalPartsAreMeasured) {
   }
 }
 
+// PD would charge it to whichever tenant gets the part.
+TEST_F(SizesTest, NoPartReportsAShareOfItsParent) {
+  Fill(100);
+  ASSERT_TRUE(Reported(1, 100));
+  const uint64_t empty = cluster_.Split({"!"}).front().id();
+  EXPECT_TRUE(cluster_.Until([&] {
+    const auto& heartbeat = cluster_.at(1).heartbeats[empty];
+    EXPECT_EQ(heartbeat.approximate_keys(), 0U);
+    return heartbeat.approximate_size() > 0;
+  }));
+}
+
 TEST_F(SizesTest, FollowWhatCompactionsRemove) {
   Fill(100);
   ASSERT_TRUE(Reported(1, 100));
