@@ -43,12 +43,13 @@ void ChangeFeed::SetMemoryQuota(size_t bytes) {
 
 // ---- streams ----
 
-uint64_t ChangeFeed::Open(std::unique_ptr<FeedSink> sink, bool multiplexed) {
+uint64_t ChangeFeed::Open(std::unique_ptr<FeedSink> sink, bool multiplexed, std::string tenant) {
   const uint64_t id = next_stream_++;
   ++open_streams_;
-  deps_.strand->Post([this, id, multiplexed, sink = std::move(sink)]() mutable {
-    registry_.Open(id, std::move(sink), multiplexed);
-  });
+  deps_.strand->Post(
+      [this, id, multiplexed, sink = std::move(sink), tenant = std::move(tenant)]() mutable {
+        registry_.Open(id, std::move(sink), multiplexed, tenant);
+      });
   return id;
 }
 

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "server/cdc/catch_up.h"
@@ -22,8 +23,8 @@ class ChangeFeed {
   // Call after each attempt to advance the closed timestamps.
   void OnRound();
 
-  // Returns the stream's id.  It must be closed.
-  uint64_t Open(std::unique_ptr<FeedSink> sink, bool multiplexed);
+  // Returns the stream's id.  It must be closed.  `tenant` is "" unless the caller is restricted.
+  uint64_t Open(std::unique_ptr<FeedSink> sink, bool multiplexed, std::string tenant = "");
   // FeedSink::Resume says when the next ones are welcome.
   void OnRequests(uint64_t stream, std::vector<cdcpb::ChangeDataRequest> requests);
   // No more requests follow.  The stream is finished once it has no subscription.

@@ -348,6 +348,29 @@ TEST_F(ChangeFeedTest, AConsumerThatStopsReadingIsDroppedAndOthersAreNot) {
   EXPECT_EQ(other_.lines.size(), 101U);
 }
 
+TEST_F(ChangeFeedTest, OneTenantsSubscriptionsLeaveRoomForOthers) {
+  feed_.SetMemoryQuota(4 << 20);
+  std::vector<ChangeDataRequest> requests;
+  for (uint64_t region = 1'000; region < 6'000; ++region) requests.push_back(Request(10, region));
+  feed_.OnRequests(feed_.Open(std::make_unique<FakeSink>(&consumer_), true, "greedy"), requests);
+  scheduler_.RunFor(1s);
+  EXPECT_THAT(consumer_.lines, testing::Contains(HasSubstr("too many watches")));
+  Ask(feed_.Open(std::make_unique<FakeSink>(&other_), true, "modest"), Request(10));
+  EXPECT_THAT(other_.lines, ElementsAre("init"));
+}
+
+TEST_F(ChangeFeedTest, OneTenantsUnreadRowsLeaveRoomForOthers) {
+  feed_.SetMemoryQuota(8 << 20);
+  std::vector<Consumer> consumers(100, Consumer{.reads = false});
+  for (Consumer& consumer : consumers) {
+    Ask(feed_.Open(std::make_unique<FakeSink>(&consumer), true, "greedy"), Request(10));
+  }
+  Ask(feed_.Open(std::make_unique<FakeSink>(&other_), true, "modest"), Request(10));
+  Apply(Commit("a", std::string(100'000, 'v'), 20));
+  EXPECT_THAT(consumers.back().lines, ElementsAre("init", HasSubstr("congested")));
+  EXPECT_THAT(other_.lines, ElementsAre("init", "a=<100000>@20"));
+}
+
 TEST_F(ChangeFeedTest, ManyStreamsTogetherStayWithinTheQuota) {
   feed_.SetMemoryQuota(4 << 20);
   std::vector<Consumer> consumers(100, Consumer{.reads = false});

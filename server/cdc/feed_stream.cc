@@ -26,7 +26,7 @@ cdcpb::Event* FeedStream::AddEvent(uint64_t request_id, RegionId region) {
   event->set_region_id(region.value);
   event->set_request_id(request_id);
   unsent_bytes_ += kEventBytes;
-  sent_bytes_ += kEventBytes;
+  share_.output.Take(kEventBytes);
   return event;
 }
 
@@ -69,12 +69,12 @@ void FeedStream::SendResolved(const std::vector<const Subscription*>& live) {
     resolved.set_ts(ts);
     resolved.add_regions(s->region.value);
   }
-  for (const auto& [key, message] : messages) sent_bytes_ += sink_->Send(message);
+  for (const auto& [key, message] : messages) share_.output.Take(sink_->Send(message));
 }
 
 void FeedStream::Count(size_t bytes) {
   unsent_bytes_ += bytes;
-  sent_bytes_ += bytes;
+  share_.output.Take(bytes);
   if (unsent_bytes_ >= kMessageBytes) Flush();
 }
 

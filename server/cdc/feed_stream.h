@@ -27,14 +27,21 @@ class FeedSink {
   virtual void Finish() = 0;
 };
 
+// The part of the memory quota that one tenant's streams may use, or all others' together.
+struct FeedShare {
+  MemoryBudget state;   // Subscriptions and their locks.
+  MemoryBudget output;  // Unread messages.  Raised by each event as soon as it is added.
+  size_t streams = 0;
+  bool is_tenant = false;
+};
+
 // Events leave in the order in which they are added.  Belongs to the feed's strand.
 class FeedStream {
  public:
   static constexpr size_t kMessageBytes = 256 << 10;
 
-  // `sent_bytes` is increased by each event as soon as it is added.
-  FeedStream(std::unique_ptr<FeedSink> sink, bool multiplexed, size_t* sent_bytes)
-      : sink_(std::move(sink)), multiplexed_(multiplexed), sent_bytes_(*sent_bytes) {}
+  FeedStream(std::unique_ptr<FeedSink> sink, bool multiplexed, FeedShare* share)
+      : sink_(std::move(sink)), multiplexed_(multiplexed), share_(*share) {}
 
   // The first version that a stream names selects the protocol's features.
   void NoteVersion(std::string_view version);
@@ -49,6 +56,7 @@ class FeedStream {
   void Flush();
 
   size_t pending_bytes() const { return sink_->pending_bytes() + unsent_bytes_; }
+  FeedShare& share() const { return share_; }
   FeedSink& sink() { return *sink_; }
 
   // Without multiplexing a resolved timestamp names no request, so a region has one subscription.
@@ -74,7 +82,7 @@ class FeedStream {
 
   const std::unique_ptr<FeedSink> sink_;
   const bool multiplexed_;
-  size_t& sent_bytes_;
+  FeedShare& share_;
   std::optional<Version> version_;
   cdcpb::ChangeDataEvent unsent_;
   size_t unsent_bytes_ = 0;

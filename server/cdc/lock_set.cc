@@ -44,7 +44,7 @@ void LockSet::Add(std::string_view data_key, std::string_view record) {
   }
   const bool is_new = by_key_.emplace(data_key, lock->txn).second;
   CHECK(is_new);
-  budget_.used += bytes;
+  budget_.Take(bytes);
   ++by_txn_[lock->txn].tracked;
 }
 
@@ -63,7 +63,7 @@ void LockSet::AddUntracked(std::string_view data_key, TxnId txn) {
 
 void LockSet::Erase(ByKey::iterator first, ByKey::iterator last) {
   for (; first != last; first = by_key_.erase(first)) {
-    budget_.used -= kLockOverheadBytes + first->first.size();
+    budget_.Return(kLockOverheadBytes + first->first.size());
     const auto txn = by_txn_.find(first->second);
     if (--txn->second.tracked == 0 && txn->second.untracked.empty()) by_txn_.erase(txn);
   }

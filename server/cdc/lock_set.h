@@ -19,10 +19,21 @@ namespace tikv::server::cdc {
 
 // Bytes that several owners on one strand share.
 struct MemoryBudget {
-  bool Fits(size_t bytes) const { return used + bytes <= limit; }
+  bool Fits(size_t bytes) const {
+    return used + bytes <= limit && (whole == nullptr || whole->Fits(bytes));
+  }
+  void Take(size_t bytes) {
+    for (MemoryBudget* budget = this; budget != nullptr; budget = budget->whole)
+      budget->used += bytes;
+  }
+  void Return(size_t bytes) {
+    for (MemoryBudget* budget = this; budget != nullptr; budget = budget->whole)
+      budget->used -= bytes;
+  }
 
   size_t limit = 0;
   size_t used = 0;
+  MemoryBudget* whole = nullptr;  // That this one is a part of, if any.
 };
 
 // Of the locks that exceed the budget it keeps one for each of a few transactions, and the oldest

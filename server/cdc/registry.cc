@@ -18,6 +18,7 @@ constexpr size_t kSubscriptionBytes = 640;  // With its entries in maps, and wit
 constexpr size_t kMaxBoundBytes = 64 << 10;
 // Each costs every write of the region its own work.
 constexpr size_t kMaxPerRegion = 1024;
+constexpr size_t kMaxTenantStreams = 1024;  // Each may have some unread messages beyond the budget.
 
 bool IsEncodedBound(std::string_view key) {
   return key.empty() || (DecodeMemcomparable(&key).has_value() && key.empty());
@@ -63,11 +64,23 @@ void Registry::SetMemoryQuota(size_t bytes) {
   inbox_.SetLimit(bytes / 8);  // As much again may have been taken from it.
   output_.limit = bytes / 4;
   state_.limit = bytes / 2;
+  for (auto& [tenant, share] : shares_) SetLimits(&share);
   quota_gauge_.Set(static_cast<double>(bytes));
 }
 
-void Registry::Open(uint64_t id, std::unique_ptr<FeedSink> sink, bool multiplexed) {
-  const bool is_new = streams_.try_emplace(id, std::move(sink), multiplexed, &output_.used).second;
+void Registry::SetLimits(FeedShare* share) {
+  const size_t parts = share->is_tenant ? 8 : 1;
+  share->state = {state_.limit / parts, share->state.used, &state_};
+  share->output = {output_.limit / parts, share->output.used, &output_};
+}
+
+void Registry::Open(uint64_t id, std::unique_ptr<FeedSink> sink, bool multiplexed,
+                    const std::string& tenant) {
+  FeedShare& share = shares_[tenant];
+  share.is_tenant = !tenant.empty();
+  ++share.streams;
+  SetLimits(&share);
+  const bool is_new = streams_.try_emplace(id, std::move(sink), multiplexed, &share).second;
   CHECK(is_new);
 }
 
@@ -75,6 +88,7 @@ void Registry::Close(uint64_t id) {
   FeedStream& stream = streams_.at(id);
   while (!stream.subscriptions.empty()) End(stream.subscriptions.begin()->second, std::nullopt);
   if (stream.dirty) std::erase(dirty_, &stream);
+  --stream.share().streams;
   streams_.erase(id);
   if (streams_.empty()) UpdateMetrics();
 }
@@ -113,8 +127,14 @@ std::optional<cdcpb::Error> Registry::Check(const FeedStream& stream,
   if (key_bytes > kMaxBoundBytes) return Refused("the start or end key is too long");
   const auto others = by_region_.find(region.value);
   // Locks may fill the budget, but cannot keep all subscribers out.
-  if (state_.used + kSubscriptionBytes + key_bytes > state_.limit + state_.limit / 4 ||
-      OutputExceeds(output_.limit) ||
+  const auto is_full = [&](const MemoryBudget& budget) {
+    return budget.used + kSubscriptionBytes + key_bytes > budget.limit + budget.limit / 4;
+  };
+  const FeedShare& share = stream.share();
+  if (share.is_tenant && (share.streams > kMaxTenantStreams || is_full(share.state))) {
+    return Busy("the tenant has too many watches on this store");
+  }
+  if (is_full(state_) || OutputExceeds(share, 1) ||
       (others != by_region_.end() && others->second.size() == kMaxPerRegion)) {
     return Busy("too many subscriptions, or cdc.sink-memory-quota is used up");
   }
@@ -129,7 +149,7 @@ SubscriptionPtr Registry::Add(FeedStream* stream, const ChangeDataRequest& reque
     Output(stream).AddError(request.request_id(), region, *std::move(error));
     return nullptr;
   }
-  auto s = std::make_shared<Subscription>(&state_);
+  auto s = std::make_shared<Subscription>(&stream->share().state);
   s->stream = stream;
   s->request_id = request.request_id();
   s->region = region;
@@ -147,7 +167,7 @@ SubscriptionPtr Registry::Add(FeedStream* stream, const ChangeDataRequest& reque
              .filter_loop = request.filter_loop(),
              .all_sources = ours.all_sources()};
   s->charged_bytes = BytesOf(*s);
-  state_.used += s->charged_bytes;
+  stream->share().state.Take(s->charged_bytes);
   stream->subscriptions.emplace(stream->KeyOf(s->request_id, region), s);
   by_region_[region.value].push_back(s);
   inbox_.Watch(region);
@@ -165,7 +185,7 @@ void Registry::End(SubscriptionPtr subscription, std::optional<cdcpb::Error> err
   s.phase = Phase::kEnded;
   s.locks.Clear();
   s.snapshot = nullptr;
-  state_.used -= s.charged_bytes;
+  s.stream->share().state.Return(s.charged_bytes);
   --size_;
   s.stream->subscriptions.erase(s.stream->KeyOf(s.request_id, s.region));
   const auto others = by_region_.find(s.region.value);
@@ -200,20 +220,25 @@ bool Registry::HasRoom(const FeedStream& stream, size_t max_pending, size_t byte
   const size_t pending = stream.pending_bytes();
   if (pending + bytes < kAlwaysAllowedBytes) return true;
   const bool keeps_up = pending < 2 * FeedStream::kMessageBytes;
-  return pending < max_pending && !OutputExceeds(keeps_up ? output_.limit : output_.limit / 2);
+  return pending < max_pending && !OutputExceeds(stream.share(), keeps_up ? 1 : 2);
 }
 
-bool Registry::OutputExceeds(size_t bytes) {
-  if (output_.used > bytes &&
+bool Registry::OutputExceeds(const FeedShare& share, size_t divisor) {
+  const auto exceeds = [&] {
+    return output_.used > output_.limit / divisor ||
+           share.output.used > share.output.limit / divisor;
+  };
+  if (exceeds() &&
       (output_.used >= next_measurement_bytes_ || deps_.clock->Now() >= next_measurement_)) {
     MeasureOutput();
   }
-  return output_.used > bytes;
+  return exceeds();
 }
 
 void Registry::MeasureOutput() {
   output_.used = 0;
-  for (auto& [id, stream] : streams_) output_.used += stream.pending_bytes();
+  for (auto& [tenant, share] : shares_) share.output.used = 0;
+  for (auto& [id, stream] : streams_) stream.share().output.Take(stream.pending_bytes());
   next_measurement_bytes_ = output_.used + (streams_.size() << 10);
   next_measurement_ = deps_.clock->Now() + streams_.size() * std::chrono::microseconds(1);
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -42,7 +43,7 @@ uint64_t SafePointAbove(const SafePointGuard& safe_points, const RowSelection& r
 
 // Every subscription in it is watched by the inbox and is not kEnded.  A quarter of the memory
 // quota is the inbox's, a quarter is for unread messages, and half is for subscriptions and their
-// locks.  Belongs to the feed's strand.
+// locks.  One tenant may use an eighth of the latter two.  Belongs to the feed's strand.
 class Registry {
  public:
   Registry(const FeedDependencies* deps, Inbox* inbox);
@@ -51,7 +52,8 @@ class Registry {
 
   void SetMemoryQuota(size_t bytes);
 
-  void Open(uint64_t id, std::unique_ptr<FeedSink> sink, bool multiplexed);
+  void Open(uint64_t id, std::unique_ptr<FeedSink> sink, bool multiplexed,
+            const std::string& tenant);
   void Close(uint64_t id);
   void CloseAll();
   FeedStream* Find(uint64_t id);  // Null once it is closed.
@@ -76,13 +78,17 @@ class Registry {
   FeedStream& Output(FeedStream* stream);
   std::optional<cdcpb::Error> Check(const FeedStream& stream,
                                     const cdcpb::ChangeDataRequest& request, bool raw);
-  bool OutputExceeds(size_t bytes);
+  void SetLimits(FeedShare* share);
+  // Whether unread messages take more than a `divisor`th of the share's budget, or of the store's.
+  bool OutputExceeds(const FeedShare& share, size_t divisor);
   void MeasureOutput();
 
   const FeedDependencies& deps_;
   Inbox& inbox_;
   MemoryBudget state_;
   MemoryBudget output_;  // Raised by each event, and lowered only by MeasureOutput.
+  // By tenant, and "" for all others.  They stay, because ended subscriptions may refer to them.
+  std::map<std::string, FeedShare> shares_;
   // MeasureOutput visits every stream, so it waits for one of these.
   MonotonicTime next_measurement_;
   size_t next_measurement_bytes_ = 0;

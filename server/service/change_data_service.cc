@@ -48,7 +48,9 @@ class FeedHandler final : public rpc::TypedStreamHandler<ChangeDataRequest> {
       : feed_(*feed),
         tenants_(tenants),
         stream_(stream),
-        id_(feed->Open(std::make_unique<RpcFeedSink>(std::move(stream)), multiplexed)) {}
+        id_(feed->Open(
+            std::make_unique<RpcFeedSink>(std::move(stream)), multiplexed,
+            tenants == nullptr ? "" : tenants->authorizer->Identify(stream_.context()).tenant())) {}
 
   void OnMessage(const ChangeDataRequest& request) override {
     constexpr size_t kMaxBatch = 1024;
