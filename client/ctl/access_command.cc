@@ -60,6 +60,8 @@ std::string GrantedKeysText(const json& grant) {
 
 std::string GrantStateText(const json& entry) {
   if (MemberOf(MemberOf(entry, "usage"), "over_quota") == true) return "over quota";
+  // A tenant that uses its whole rate always has a little.
+  if (NumberAt(MemberOf(entry, "usage"), "debt_ms") >= 1000) return "in debt";
   return MemberOf(entry, "ready") == true ? "ready" : "pending";
 }
 
@@ -77,6 +79,18 @@ std::string RateUseText(const json& grant, const json& usage) {
                      rate == 0 ? "" : fmt::format(" of {}", rate));
 }
 
+std::string RegionUseText(const json& grant, const json& usage) {
+  if (MemberOf(grant, "role") != "tenant") return "-";
+  const uint64_t limit = NumberAt(usage, "region_limit");
+  return fmt::format("{}{}", NumberAt(usage, "regions"),
+                     limit == 0 ? "" : fmt::format(" of {}", limit));
+}
+
+std::string DebtText(const json& usage) {
+  const uint64_t debt_ms = NumberAt(usage, "debt_ms");
+  return debt_ms == 0 ? "-" : fmt::format("{:.1f}s", static_cast<double>(debt_ms) / 1000);
+}
+
 std::string RefusalsText(const json& usage) {
   json counts = json::array();
   for (const char* reason : {"rights", "rate", "quota"}) {
@@ -87,13 +101,15 @@ std::string RefusalsText(const json& usage) {
 }
 
 std::string GrantsTable(const json& entries) {
-  std::vector<std::vector<std::string>> rows = {
-      {"NAME", "ROLE", "STATE", "STORAGE", "UNITS/S", "REQUESTS", "DELAYED", "REFUSED", "KEYS"}};
+  std::vector<std::vector<std::string>> rows = {{"NAME", "ROLE", "STATE", "STORAGE", "REGIONS",
+                                                 "UNITS/S", "DEBT", "REQUESTS", "DELAYED",
+                                                 "REFUSED", "KEYS"}};
   for (const json& entry : entries) {
     const json& grant = MemberOf(entry, "grant");
     const json& usage = MemberOf(entry, "usage");
     rows.push_back({CellOf(MemberOf(entry, "name")), CellOf(MemberOf(grant, "role")),
-                    GrantStateText(entry), StorageUseText(grant, usage), RateUseText(grant, usage),
+                    GrantStateText(entry), StorageUseText(grant, usage),
+                    RegionUseText(grant, usage), RateUseText(grant, usage), DebtText(usage),
                     CellOf(MemberOf(usage, "requests")), CellOf(MemberOf(usage, "delayed")),
                     RefusalsText(usage), GrantedKeysText(grant)});
   }

@@ -33,9 +33,10 @@ TEST(FormatAccess, ShowsUseAgainstLimits) {
     "mode": "enforce", "stores_unreachable": [4, 5], "grants": [null, {"name": "shop",
       "grant": {"role": "tenant", "prefixes": ["shop/"], "rate": 100, "quota_bytes": 1024},
       "usage": {"bytes": 2048, "units_per_second": 41.7, "over_quota": true,
+                "regions": 7, "region_limit": 1024, "debt_ms": 8500,
                 "refused": {"rights": 3, "rate": 0, "quota": 9}}}]})"));
-  for (const char* part :
-       {"4, 5", "over quota", "2KiB of 1KiB", "42 of 100", "rights 3, quota 9", "txn:shop/"}) {
+  for (const char* part : {"4, 5", "over quota", "2KiB of 1KiB", "42 of 100", "7 of 1024", "8.5s",
+                           "rights 3, quota 9", "txn:shop/"}) {
     EXPECT_THAT(text, testing::HasSubstr(part));
   }
 }

@@ -161,8 +161,15 @@ func TestTenantQuota(t *testing.T) {
 		return tenant.Ready && tenant.Usage["over_quota"] == true
 	})
 
-	volume.failsAndLogs("create /c", "storage quota exceeded")
+	volume.succeeds("mount", 2)
 	volume.succeeds("unlink /a", 1)
 	volume.succeeds("unlink /b", 0)
-	volume.fails("mount", "storage quota exceeded")
+
+	files := 0
+	for strings.HasPrefix(volume.ask(fmt.Sprint("create /c", files)), "ok") {
+		files++
+		require.Less(t, files, 1000, "small puts must use up their allowance")
+	}
+	require.Contains(t, volume.log(), "storage quota exceeded")
+	require.Regexp(t, "^ok", volume.ask("unlink /c0"))
 }

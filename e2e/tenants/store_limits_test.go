@@ -68,7 +68,9 @@ func TestATenantInDebtCanEndItsTransactions(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(store.KvPrewrite(guard(t), prewrite)), "error")
 	require.Contains(t, a.call(guard(t), reflect.ValueOf(store.KvGet)), "over its rate")
 	require.NotContains(t, a.call(guard(t), reflect.ValueOf(store.KvTxnHeartBeat)), "error")
-	require.NotContains(t, a.call(guard(t), reflect.ValueOf(store.KvCommit)), "error")
+	commit := a.request(reflect.TypeFor[*kvrpcpb.CommitRequest]()).Interface().(*kvrpcpb.CommitRequest)
+	commit.CommitVersion = timestampOf(t, txnAs(t, c, app))
+	require.NotContains(t, fmt.Sprint(store.KvCommit(guard(t), commit)), "error")
 	a.key = []byte("a/other")
 	require.NotContains(t, a.call(guard(t), reflect.ValueOf(store.KvBatchRollback)), "error")
 }
@@ -81,11 +83,12 @@ func TestARetriedCommitIsNeverReportedAsFailed(t *testing.T) {
 	store := tikvpb.NewTikvClient(dial(t, app, a.leader))
 	prewrite := a.request(reflect.TypeFor[*kvrpcpb.PrewriteRequest]()).Interface().(*kvrpcpb.PrewriteRequest)
 	prewrite.TryOnePc = true
+	prewrite.Mutations[0].Value = make([]byte, 20_000) // Too large to pass a quota.
 	require.Contains(t, fmt.Sprint(store.KvPrewrite(guard(t), prewrite)), "one_pc_commit_ts")
 
 	grant(t, c, "app", `{"prefixes": ["a/"], "quota_bytes": 1}`)
 	cluster.Await(t, "the quota to apply", func() bool {
-		return strings.Contains(fmt.Sprint(commitValue(t, client, "v", "a/other")), "storage quota exceeded")
+		return strings.Contains(fmt.Sprint(commitValue(t, client, strings.Repeat("v", 20_000), "a/other")), "storage quota exceeded")
 	})
 	require.Contains(t, fmt.Sprint(store.KvPrewrite(guard(t), prewrite)), "one_pc_commit_ts")
 	require.NoError(t, commitValue(t, client, "", "a/other"))

@@ -74,6 +74,7 @@ var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"KnownLockFields":    {"kvrpcpb.Context"},
 	"PrimaryFields":      {"kvrpcpb.ResolveLockRequest", "kvrpcpb.TxnInfo", "kvrpcpb.PessimisticRollbackRequest"},
 	"PushFields":         {"kvrpcpb.CheckTxnStatusRequest", "kvrpcpb.CheckTxnStatusResponse", "kvrpcpb.CheckSecondaryLocksRequest"},
+	"WaitFields":         {"deadlock.WaitForEntry"},
 	"DrAutoSyncFields":   {"replication_modepb.DRAutoSync"},
 }
 

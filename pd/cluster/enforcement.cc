@@ -22,9 +22,11 @@ void Enforcement::FollowKeyspaces(const LockedState& state) {
 }
 
 void Enforcement::SetOverQuota(const LockedState&, const std::vector<std::string>& over,
-                               const std::vector<std::string>& far_over) {
+                               const std::vector<std::string>& far_over,
+                               const std::vector<std::string>& out_of_regions) {
   restrictions_.mutable_over_quota()->Assign(over.begin(), over.end());
   restrictions_.mutable_far_over_quota()->Assign(far_over.begin(), far_over.end());
+  restrictions_.mutable_out_of_regions()->Assign(out_of_regions.begin(), out_of_regions.end());
   UpdateDigest();
 }
 

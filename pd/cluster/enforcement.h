@@ -26,7 +26,8 @@ class Enforcement {
   // Call it after each change of the keyspaces or of the API version.
   void FollowKeyspaces(const LockedState& state);
   void SetOverQuota(const LockedState&, const std::vector<std::string>& over,
-                    const std::vector<std::string>& far_over);
+                    const std::vector<std::string>& far_over,
+                    const std::vector<std::string>& out_of_regions);
 
   void Reset(const LockedState&) { confirmed_.clear(); }
   // A store calls before it registers.  ResourceExhausted if very many unknown ones do.

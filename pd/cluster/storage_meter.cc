@@ -12,6 +12,11 @@ QuotaLevel QuotaLevelOf(uint64_t bytes, uint64_t quota_bytes) {
   return bytes - quota_bytes < headroom ? QuotaLevel::kOver : QuotaLevel::kFarOver;
 }
 
+uint64_t RegionLimitOf(uint64_t bytes, uint64_t quota_bytes) {
+  constexpr uint64_t kFreeRegions = 1'024, kBytesPerRegion = 32 << 20;
+  return kFreeRegions + std::max(bytes, quota_bytes) / kBytesPerRegion;
+}
+
 TenantStorage StorageMeter::Of(const LockedState&, const std::string& tenant) const {
   const auto found = tenants_.find(tenant);
   return found == tenants_.end() ? TenantStorage() : found->second;
@@ -52,9 +57,8 @@ void StorageMeter::Tick(const LockedState& state) {
     budget -= current_->Advance(state->regions, budget);
     if (current_->left.empty()) EndMeasurement(state, &ops);
   }
-  if (ops.empty()) return;
-  Publish(state);
-  leader_->Write(state, std::move(ops));
+  if (changed_) Publish(state);
+  if (!ops.empty()) leader_->Write(state, std::move(ops));
 }
 
 int64_t StorageMeter::Measurement::Advance(const RegionTable& table, int64_t limit) {
@@ -100,19 +104,24 @@ void StorageMeter::EndMeasurement(const LockedState& state, MetaOps* ops) {
 void StorageMeter::UpdateLevel(const std::string& tenant, uint64_t quota_bytes, MetaOps* ops) {
   TenantStorage& storage = tenants_[tenant];
   const QuotaLevel level = QuotaLevelOf(storage.bytes, quota_bytes);
+  const bool out_of_regions = storage.regions >= RegionLimitOf(storage.bytes, quota_bytes);
+  changed_ |= std::exchange(storage.out_of_regions, out_of_regions) != out_of_regions;
   if (std::exchange(storage.level, level) == level) return;
+  changed_ = true;
   const std::string key = leader_->keys().OverQuota() + tenant;
   ops->push_back(level == QuotaLevel::kWithin ? meta::Op::Delete(key)
                                               : meta::Op::Put(key, std::to_string(storage.bytes)));
 }
 
 void StorageMeter::Publish(const LockedState& state) {
-  std::vector<std::string> over, far_over;
+  changed_ = false;
+  std::vector<std::string> over, far_over, out_of_regions;
   for (const auto& [tenant, storage] : tenants_) {
     if (storage.level != QuotaLevel::kWithin) over.push_back(tenant);
     if (storage.level == QuotaLevel::kFarOver) far_over.push_back(tenant);
+    if (storage.out_of_regions) out_of_regions.push_back(tenant);
   }
-  enforcement_->SetOverQuota(state, over, far_over);
+  enforcement_->SetOverQuota(state, over, far_over, out_of_regions);
 }
 
 }  // namespace tikv::pd

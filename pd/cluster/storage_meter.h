@@ -1,4 +1,4 @@
-// StorageMeter: how much each tenant stores, and who is over quota.
+// StorageMeter: how much each tenant stores, and who is over quota or has too many regions.
 #pragma once
 
 #include <map>
@@ -15,10 +15,14 @@ enum class QuotaLevel : uint8_t { kWithin, kOver, kFarOver };
 // A quota of 0 is no limit.
 QuotaLevel QuotaLevelOf(uint64_t bytes, uint64_t quota_bytes);
 
+// With so many regions a tenant may split no more.  Splits by size and load are not limited.
+uint64_t RegionLimitOf(uint64_t bytes, uint64_t quota_bytes);
+
 // The sum of a tenant's regions, counting one replica of each.
 struct TenantStorage {
   uint64_t bytes = 0, regions = 0;
   QuotaLevel level = QuotaLevel::kWithin;
+  bool out_of_regions = false;
 };
 
 // Sweeps over the granted ranges at most once a second, a bounded number of regions per tick.
@@ -63,6 +67,7 @@ class StorageMeter {
   std::optional<Measurement> current_;  // Its tenant has a grant.
   std::string next_tenant_;             // A lower bound; "" between sweeps.
   int64_t next_sweep_ms_ = 0;
+  bool changed_ = false;  // Since the last Publish.
 };
 
 }  // namespace tikv::pd

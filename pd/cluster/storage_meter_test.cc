@@ -51,5 +51,15 @@ TEST_F(TenantsTest, AFailoverLiftsNoQuota) {
   EXPECT_FALSE(Sync()->has_restrictions());
 }
 
+TEST_F(TenantsTest, AQuotaRaisesTheLimitOnRegions) {
+  ASSERT_TRUE(Put(Tenant("a")).ok());
+  for (uint64_t i = 1000; i < 1000 + RegionLimitOf(0, 0); ++i)
+    ReportRange(i, fmt::format("a{}", i), fmt::format("a{}", i + 1));
+  SyncFor(2);
+  EXPECT_THAT(restrictions_.out_of_regions(), testing::ElementsAre("a"));
+  ASSERT_TRUE(Put(Tenant("a", 1 << 30)).ok() && Sync().ok());
+  EXPECT_THAT(restrictions_.out_of_regions(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace tikv::pd::cluster_testing

@@ -60,5 +60,21 @@ TEST_F(TenantsTest, ActivityIsCountedAndAnsweredWithShares) {
   EXPECT_EQ(Access().grants[0].traffic.refused_for_rate, 6U);
 }
 
+TEST_F(TenantsTest, ShowsDebtAndPassesDeletionsOn) {
+  Grant grant = Tenant("a");
+  grant.set_rate(100);
+  ASSERT_TRUE(Put(grant).ok());
+  replicapb::TenantActivity* activity = sync_.add_activity();
+  activity->set_name("a");
+  activity->set_debt_ms(5'000);
+  activity->set_deleted_keys(3);
+  ASSERT_TRUE(Sync().ok());
+  EXPECT_EQ(Sync()->shares(0).deleted_keys(), 6U);
+  EXPECT_GT(Access().grants[0].traffic.debt_ms, 4'000);
+  sync_.clear_activity();
+  SyncFor(6);
+  EXPECT_EQ(Access().grants[0].traffic.debt_ms, 0);
+}
+
 }  // namespace
 }  // namespace tikv::pd::cluster_testing

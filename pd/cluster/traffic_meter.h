@@ -14,7 +14,9 @@ struct TenantTraffic {
   uint64_t refused() const { return refused_for_rights + refused_for_rate + refused_for_quota; }
 
   double units_per_second = 0;
+  int64_t debt_ms = 0;  // How long it takes to pay off the largest debt on any store.
   double units = 0;
+  uint64_t deleted_keys = 0;  // While it was over its quota.
   uint64_t requests = 0, delayed = 0;
   uint64_t refused_for_rights = 0, refused_for_rate = 0, refused_for_quota = 0;
 };
@@ -35,7 +37,8 @@ class TrafficMeter {
 
  private:
   Leadership* const leader_;
-  std::map<std::string, TenantTraffic> counts_;  // Without units_per_second.
+  std::map<std::string, TenantTraffic> counts_;  // Without units_per_second and debt_ms.
+  std::map<std::string, int64_t> in_debt_until_ms_;
   RateShares shares_;
 };
 

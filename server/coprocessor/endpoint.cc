@@ -119,6 +119,7 @@ void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader
       .options = {deps_.clock, next_seed_++, memory, std::min(4 * memory, kMaxReplyBytes)},
       .reads = deps_.reads,
       .metrics = metrics_.get(),
+      .cpu = call->header.trace != nullptr ? &call->header.trace->cpu : nullptr,
   };
   spec.options.sql_mode = settings_.sql_mode;
   spec.options.week_format = settings_.week_format;

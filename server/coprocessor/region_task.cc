@@ -36,9 +36,11 @@ RegionTask::RegionTask(Spec spec)
 
 bool RegionTask::RunSlice() {
   slice_started_ = clock_->Now();
+  if (spec_.cpu != nullptr) spec_.cpu->Start();
   if (!started_ && !Prepare()) return false;
   if (!Scan(*slice_started_)) return false;
   busy_time_ += clock_->Now() - *std::exchange(slice_started_, std::nullopt);
+  if (spec_.cpu != nullptr) spec_.cpu->Stop();
   return true;
 }
 
@@ -161,6 +163,7 @@ void RegionTask::Refuse(std::string_view reason, std::string_view message) {
 void RegionTask::Reply(std::string_view failure_reason) {
   const MonotonicTime now = clock_->Now();
   if (slice_started_) busy_time_ += now - *slice_started_;
+  if (spec_.cpu != nullptr) spec_.cpu->Stop();
   const RequestFigures figures{
       .total = now - spec_.header.begin,
       .waiting = started_.value_or(now) - spec_.header.begin,

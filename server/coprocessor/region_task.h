@@ -22,6 +22,7 @@ class RegionTask {
     HandlerOptions options;
     server::ReadScheduler* reads = nullptr;
     RequestMetrics* metrics = nullptr;
+    server::CpuMeter* cpu = nullptr;  // Of the whole call; may be null.
     // A `split_key` (plain) means that the reply is a failure which a split there may avoid.
     Callback<coprocessor::Response, std::string /*split_key*/> done;
   };

@@ -141,6 +141,8 @@ void Listeners::RegisterGrpc() {
   RegisterDestroyRange(server_.get(), &*apis_.gate, engines_.kv.get(), &threads_.background,
                        bulk_.range_changes(), &apis_.transactions->storage.safe_points());
   apis_.transactions->commands.ReportRangeDeletions(bulk_.range_changes());
+  apis_.transactions->deadlocks.SetLockRights(
+      std::bind_front(&TenantTable::MayLock, tenancy_.gates()->table));
   apis_.transactions->deadlocks.Register(server_.get(), process_.config.storage.max_key_size);
   RegisterSafeTs(server_.get(), &apis_.transactions->resolver);
   RegisterChangeData(server_.get(), &apis_.transactions->feed, tenancy_.gates());

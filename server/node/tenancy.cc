@@ -5,6 +5,7 @@
 
 #include "lib/base/await.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/clock.h"
 #include "lib/env/posix/sleep.h"
 #include "server/raftstore/router/region_map.h"
 
@@ -15,6 +16,7 @@ absl::Status Tenancy::Load() {
                       std::bind_front(&TenantTable::CountRefusalForRights, &table_));
   gates_.authorizer = authorizer();
   gates_.table = &table_;
+  gates_.thread_cpu_time = ThreadCpuTime;
   gates_.api_v2 = process_.config.api() == ApiVersion::kV2;
   gates_.find_region = [this](RegionId id) { return replication_.regions->region_map()->Find(id); };
   gates_.regions_around = [this](const metapb::Region& region, uint64_t known) {

@@ -5,8 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lib/base/strong_id.h"
 #include "lib/env/clock.h"
@@ -22,6 +24,27 @@ struct WriteStages {
   MonotonicTime applied;
 };
 
+// Adds up the processor time of one request's reads on the pool.  One thread at a time.
+class CpuMeter {
+ public:
+  // Without a clock it measures nothing.
+  explicit CpuMeter(Duration (*thread_cpu_time)() = nullptr) : clock_(thread_cpu_time) {}
+
+  // Both on one thread.  Stop does nothing unless it has been started.
+  void Start() {
+    if (clock_ != nullptr) started_ = clock_();
+  }
+  void Stop() {
+    if (started_) total_ += clock_() - *std::exchange(started_, std::nullopt);
+  }
+  Duration total() const { return total_; }
+
+ private:
+  Duration (*clock_)();
+  std::optional<Duration> started_;
+  Duration total_{0};
+};
+
 // The way of one request through this store.  One thread at a time.
 struct RequestTrace {
   MonotonicTime begin;
@@ -35,6 +58,8 @@ struct RequestTrace {
   // If set, a prewrite is aborted with this text, unless an earlier attempt has done all its work
   // and so may have committed.
   std::string_view refusal_unless_repeated;
+  std::string_view tenant;  // That has sent it, if access control restricts it.
+  CpuMeter cpu;             // Only of a tenant's request.
   WriteStages write;
   size_t keys = 1;           // That it took latches for...
   MonotonicTime latched;     // ...and when it had them.

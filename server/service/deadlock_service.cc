@@ -22,6 +22,11 @@ void DeadlockService::Register(rpc::Server* server, size_t max_key_bytes) {
   server->LimitMessages(std::string(kDetectPath), max_key_bytes + (8 << 10));
 }
 
+void DeadlockService::SetLockRights(WaitForGraph::LockRights may_lock) {
+  const std::lock_guard lock(mutex_);
+  graph_.SetLockRights(std::move(may_lock));
+}
+
 void DeadlockService::SetLongestWait(Duration wait) {
   const std::lock_guard lock(mutex_);
   graph_.SetLife(wait);

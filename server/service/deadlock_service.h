@@ -18,6 +18,7 @@ class DeadlockService {
   DeadlockService(Clock* clock, metrics::Registry* registry);
 
   void Register(rpc::Server* server, size_t max_key_bytes = 8 << 10);
+  void SetLockRights(WaitForGraph::LockRights may_lock);
   // How long stores let a request wait at most.
   void SetLongestWait(Duration wait);
 

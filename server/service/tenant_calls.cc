@@ -24,6 +24,8 @@ TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* 
   }
   if (verdict.allowed() && gate->throttle() != nullptr) {
     call->payer = gate->throttle();
+    if (gate->caller().enforced()) call->stages.tenant = call->payer->tenant();
+    call->stages.cpu = CpuMeter(gate->thread_cpu_time());
     call->charge.kind = static_cast<uint8_t>(call->method);
   }
   return verdict;

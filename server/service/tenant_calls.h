@@ -29,8 +29,8 @@ RegionError FatalRegionError(std::string_view message);
 // that has not expired.  For callers with a read-only grant.
 kvrpcpb::CheckTxnStatusRequest WithoutForce(kvrpcpb::CheckTxnStatusRequest request);
 
-// `done`, but without the keys of others in the report of a deadlock.  Transactions are known by
-// their timestamps alone, so a tenant can join the waits of another.
+// `done`, but without the keys of others in the report of a deadlock.  A cycle can pass through the
+// transaction of an administrator, or of a name that shares a prefix.
 Callback<kvrpcpb::PessimisticLockResponse> HideForeignKeys(
     const access::Caller& caller, Callback<kvrpcpb::PessimisticLockResponse> done);
 
@@ -128,15 +128,13 @@ bool AdmitTenantCall(TenantGate* gate, Clock* clock, const Request& request, Cal
 template <class Response>
 void ChargeTenant(const CallTrace& call, const Response& response, size_t bytes) {
   if (!IsRead(call.method)) return call.payer->Finish(call.charge, call.charge.known);
-  Duration cpu = std::max(call.stages.read_end - call.stages.read_begin, Duration(0));
   if constexpr (requires { response.batch_responses(); }) {
     bytes += response.exec_details_v2().scan_detail_v2().processed_versions_size();
     for (const auto& task : response.batch_responses()) {
-      cpu += Duration(task.exec_details_v2().time_detail_v2().process_wall_time_ns());
       bytes += task.exec_details_v2().scan_detail_v2().processed_versions_size();
     }
   }
-  call.payer->Finish(call.charge, ReadUnits(bytes, cpu));
+  call.payer->Finish(call.charge, ReadUnits(bytes, call.stages.cpu.total()));
 }
 
 }  // namespace tikv::server

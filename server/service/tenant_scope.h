@@ -1,6 +1,7 @@
 // How each request of tikvpb.Tikv becomes a RequestScope.
 #pragma once
 
+#include <algorithm>
 #include <type_traits>
 
 #include "proto/coprocessor.pb.h"
@@ -99,8 +100,11 @@ void AddEffects(const Request& request, RequestScope* scope) {
     scope->adds = !request.delete_();
   } else if constexpr (kIsOneOf<Request, PrewriteRequest, FlushRequest>) {
     for (const Mutation& mutation : request.mutations()) {
-      scope->adds |= mutation.op() == kvrpcpb::Put || mutation.op() == kvrpcpb::Insert;
-      scope->deletes |= mutation.op() == kvrpcpb::Del;
+      scope->deleted_keys += mutation.op() == kvrpcpb::Del;
+      if (mutation.op() != kvrpcpb::Put && mutation.op() != kvrpcpb::Insert) continue;
+      constexpr size_t kRecordBytes = 32;  // A version's timestamps and encoding.
+      scope->adds = true;
+      scope->put_bytes += mutation.key().size() + mutation.value().size() + kRecordBytes;
     }
   } else if constexpr (kIsOneOf<Request, DeleteRangeRequest, RawDeleteRangeRequest>) {
     scope->deletes_up_to = request.end_key();
@@ -112,6 +116,7 @@ void AddEffects(const Request& request, RequestScope* scope) {
     if (request.tp() == kChecksumRequest) scope->when_closed = WhenClosed::kServeAdmins;
   } else if constexpr (kIsOneOf<Request, SplitRegionRequest>) {
     scope->raw = request.is_raw_kv();
+    scope->split_keys = std::max(1, request.split_keys_size());
     scope->adds = true;
   } else if constexpr (kIsOneOf<Request, PrepareFlashbackToVersionRequest,
                                 FlashbackToVersionRequest>) {

@@ -308,7 +308,7 @@ void TikvService::RunSplit(const kvrpcpb::SplitRegionRequest& request, SplitDone
   admin_->SplitRegion(
       deps_.gate->Header(request.context()), std::move(keys),
       [this, start = deps_.clock->Now(), done = std::move(done)](SplitResult result) mutable {
-        deps_.observer->OnCall(Method::kSplitRegion, deps_.clock->Now() - start, {});
+        deps_.observer->OnCall(Method::kSplitRegion, deps_.clock->Now() - start, RequestTrace());
         kvrpcpb::SplitRegionResponse response;
         if (result.error) {
           response.set_allocated_region_error(result.error.Release());

@@ -1,5 +1,5 @@
 tikv_library(NAME server_tenants PCH proto
-  SOURCES tenant_gate.cc tenant_sync.cc tenant_table.cc throttle.cc
+  SOURCES cleanup_allowance.cc tenant_gate.cc tenant_sync.cc tenant_table.cc throttle.cc
   DEPS server_codec server_port lib_access lib_engine absl::inlined_vector)
 
 tikv_test(NAME server_tenants_test PCH proto

@@ -48,7 +48,10 @@ struct RequestScope {
   std::optional<std::string_view> scans_from;     // Of a scan of values, in its direction.
   bool reverse = false;
   bool adds = false;
-  bool deletes = false;
+  // Of a transaction's mutations.
+  size_t put_bytes = 0;
+  size_t deleted_keys = 0;
+  size_t split_keys = 0;
   bool may_commit = false;
   WhenClosed when_closed = WhenClosed::kRefuse;
   WhenReadOnly when_read_only = WhenReadOnly::kServe;

@@ -25,8 +25,9 @@ TenantVerdict TenantGate::Check(const RequestScope& scope) {
   if (closed_ != nullptr) {
     verdict.refusal = CheckKeyspace(scope, scope.keys.empty() ? scope.lower_bound : scope.keys[0]);
   }
-  if (scope.adds && verdict.refusal.ok()) verdict.refusal = CheckQuota(scope);
-  return verdict;
+  if (tenant_.quota != QuotaState::kWithin && verdict.refusal.ok())
+    verdict.refusal = CheckQuota(scope);
+  return scope.split_keys > 0 && verdict.refusal.ok() ? CheckSplit(scope) : std::move(verdict);
 }
 
 TenantVerdict TenantGate::CheckRights(const RequestScope& scope) {
@@ -117,14 +118,32 @@ absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_vi
 }
 
 absl::Status TenantGate::CheckQuota(const RequestScope& scope) const {
-  // A file system that deletes a file also rewrites its directory.
-  const QuotaState most = scope.deletes ? QuotaState::kOver : QuotaState::kWithin;
-  if (tenant_.quota <= most) return absl::OkStatus();
+  if (scope.deleted_keys > 0) {
+    tenant_.allowance->OnDeletions(scope.deleted_keys);
+    tenant_.throttle->CountDeletions(scope.deleted_keys);
+    if (tenant_.quota == QuotaState::kOver) return absl::OkStatus();
+  }
+  if (!scope.adds || (scope.put_bytes > 0 && tenant_.allowance->Take(scope.put_bytes))) {
+    return absl::OkStatus();
+  }
   tenant_.throttle->CountRefusalForQuota();
   deps_.authorizer->audit().Refusal(caller_, scope.action, "storage quota exceeded");
   return ResourceExhausted(
       "storage quota exceeded: tenant \"{}\" may store {}; delete data, or have the quota raised",
       caller_.name, HumanBytes(caller_.rights->grant().quota_bytes()));
+}
+
+TenantVerdict TenantGate::CheckSplit(const RequestScope& scope) const {
+  if (!caller_.enforced() || tenant_.throttle == nullptr) return {};
+  if (tenant_.out_of_regions) {
+    tenant_.throttle->CountRefusalForQuota();
+    deps_.authorizer->audit().Refusal(caller_, scope.action, "region limit reached");
+    return {.refusal = ResourceExhausted(
+                "region limit reached: tenant \"{}\" may split no more; have its quota raised",
+                caller_.name)};
+  }
+  if (tenant_.throttle->TrySplit(scope.split_keys)) return {};
+  return {.stale = RegionError::ServerIsBusy("the tenant splits too fast")};
 }
 
 TenantVerdict TenantGate::Deny(const RequestScope& scope, std::string_view reason) const {

@@ -24,6 +24,8 @@ struct TenantDependencies {
   std::function<std::shared_ptr<const metapb::Region>(RegionId)> find_region;
   std::function<std::vector<metapb::Region>(const metapb::Region&, uint64_t)> regions_around;
 
+  Duration (*thread_cpu_time)() = nullptr;  // Null: reads are not charged for their time.
+
   // False: every request is allowed, so no gate is needed.
   bool active() const { return authorizer->enabled() || !table->empty(); }
   // Rises with each change of rights or limits.  While it is 0, no gate is needed.
@@ -50,6 +52,7 @@ class TenantGate {
   const access::Caller& caller() const { return caller_; }
   // Null unless the caller is a tenant.
   const std::shared_ptr<Throttle>& throttle() const { return tenant_.throttle; }
+  auto thread_cpu_time() const { return deps_.thread_cpu_time; }
   // False: Check allows everything.
   bool restricts() const { return !caller_.unrestricted || closed_ != nullptr; }
   // Whether the caller is held to a read-only grant.
@@ -66,6 +69,7 @@ class TenantGate {
   TenantVerdict CheckKeys(const RequestScope& scope) const;
   absl::Status CheckKeyspace(const RequestScope& scope, std::string_view key) const;
   absl::Status CheckQuota(const RequestScope& scope) const;
+  TenantVerdict CheckSplit(const RequestScope& scope) const;
   TenantVerdict Deny(const RequestScope& scope, std::string_view reason) const;
   bool IsBound(const RequestScope& scope, std::string_view key, std::string_view bound) const;
 

@@ -86,12 +86,50 @@ TEST_F(TenantGateTest, AReadOnlyGrantSkipsOnlyWhatItEnforces) {
 }
 
 TEST_F(TenantGateTest, AQuotaLeavesRoomToDelete) {
+  const RequestScope large_put{.region = kOwn, .adds = true, .put_bytes = 20'000};
+  RequestScope mixed = large_put;
+  mixed.deleted_keys = 1;
   Use("restrictions {over_quota: 'app'}");
   EXPECT_TRUE(absl::IsResourceExhausted(Check({.region = kOwn, .adds = true}).refusal));
-  EXPECT_TRUE(Check({.region = kOwn, .adds = true, .deletes = true}).allowed());
+  EXPECT_TRUE(absl::IsResourceExhausted(Check(large_put).refusal));
+  EXPECT_TRUE(Check(mixed).allowed());
   Use("restrictions {far_over_quota: 'app'}");
-  EXPECT_FALSE(Check({.region = kOwn, .adds = true, .deletes = true}).allowed());
-  EXPECT_TRUE(Check({.region = kOwn, .deletes = true}).allowed());
+  EXPECT_FALSE(Check(mixed).allowed());
+  EXPECT_TRUE(Check({.region = kOwn, .deleted_keys = 1}).allowed());
+}
+
+TEST_F(TenantGateTest, DeletionsOnAnyStorePayForSmallPuts) {
+  Use("restrictions {far_over_quota: 'app'}");
+  const auto puts_that_pass = [&] {
+    int count = 0;
+    while (count < 1000 && Check({.region = kOwn, .adds = true, .put_bytes = 512}).allowed())
+      ++count;
+    return count;
+  };
+  EXPECT_EQ(puts_that_pass(), 32);
+  Use("restrictions {closed_keyspaces: 1}");
+  EXPECT_EQ(puts_that_pass(), 0) << "an unrelated change refills nothing";
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(
+        Check({.region = kOwn, .adds = true, .put_bytes = 1024, .deleted_keys = 1}).allowed());
+  }
+  Use("shares {name: 'app' deleted_keys: 105}");
+  table_.SetShares(state_);
+  EXPECT_EQ(puts_that_pass(), 10) << "five were deleted on other stores";
+  clock_.Advance(std::chrono::seconds(4));
+  EXPECT_EQ(puts_that_pass(), 2);
+}
+
+TEST_F(TenantGateTest, SplitsArePacedAndLimited) {
+  const RequestScope split{.region = kOwn, .adds = true, .split_keys = 2000};
+  EXPECT_TRUE(Check(split).allowed());
+  EXPECT_TRUE(Check(split).stale.proto().has_server_is_busy());
+  clock_.Advance(std::chrono::seconds(8));
+  EXPECT_TRUE(Check(split).allowed());
+  Use("restrictions {out_of_regions: 'app'}");
+  EXPECT_TRUE(absl::IsResourceExhausted(Check(split).refusal));
+  EXPECT_TRUE(Check(split, "member").allowed());
+  EXPECT_TRUE(Check({.region = kOwn, .adds = true}).allowed());
 }
 
 TEST_F(TenantGateTest, EveryChangeRaisesTheStamp) {

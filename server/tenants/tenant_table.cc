@@ -5,11 +5,12 @@
 namespace tikv::server {
 namespace {
 
-void MarkQuota(const google::protobuf::RepeatedPtrField<std::string>& names, QuotaState state,
-               TenantLimits* limits) {
+template <class Function>
+void ForEachNamed(const google::protobuf::RepeatedPtrField<std::string>& names,
+                  TenantLimits* limits, Function change) {
   for (const std::string& name : names) {
     const auto found = limits->tenants.find(name);
-    if (found != limits->tenants.end()) found->second.quota = state;
+    if (found != limits->tenants.end()) change(found->second);
   }
 }
 
@@ -36,14 +37,13 @@ void TenantTable::Set(const replicapb::AccessTable& table,
     if (grant.role() != replicapb::Grant::TENANT) continue;
     const TenantLimits::Tenant* known = current_->Find(grant.name());
     next->tenants[grant.name()] = {
-        .throttle = known != nullptr ? known->throttle : std::make_shared<Throttle>(&shared_),
-        .rate = enforced ? static_cast<double>(grant.rate()) : 0};
+        .throttle =
+            known != nullptr ? known->throttle : std::make_shared<Throttle>(&shared_, grant.name()),
+        .rate = enforced ? static_cast<double>(grant.rate()) : 0,
+        .rights = std::make_shared<const protocol::Rights>(grant)};
   }
   for (const auto& [name, tenant] : next->tenants) next->index[name] = &tenant;
-  if (enforced) {
-    MarkQuota(restrictions.over_quota(), QuotaState::kOver, next.get());
-    MarkQuota(restrictions.far_over_quota(), QuotaState::kFarOver, next.get());
-  }
+  if (enforced) Restrict(restrictions, next.get());
   next->closed = ClosedIn(restrictions, current_->closed);
   limits_.Set(next->tenants.empty() && next->closed == nullptr ? nullptr : next);
 
@@ -55,9 +55,29 @@ void TenantTable::Set(const replicapb::AccessTable& table,
   current_ = std::move(next);
 }
 
+void TenantTable::Restrict(const replicapb::Restrictions& restrictions, TenantLimits* next) const {
+  ForEachNamed(restrictions.over_quota(), next, [](auto& t) { t.quota = QuotaState::kOver; });
+  ForEachNamed(restrictions.far_over_quota(), next,
+               [](auto& t) { t.quota = QuotaState::kFarOver; });
+  ForEachNamed(restrictions.out_of_regions(), next, [](auto& t) { t.out_of_regions = true; });
+  for (auto& [name, tenant] : next->tenants) {
+    if (tenant.quota == QuotaState::kWithin) continue;
+    if (const TenantLimits::Tenant* known = current_->Find(name))
+      tenant.allowance = known->allowance;
+    if (tenant.allowance != nullptr) continue;
+    tenant.allowance =
+        std::make_shared<CleanupAllowance>(shared_.clock, tenant.rights->grant().quota_bytes());
+  }
+}
+
 void TenantTable::SetShares(const replicapb::TenantSyncResponse& response) {
   std::map<std::string_view, double> shares;
-  for (const auto& share : response.shares()) shares[share.name()] = share.fraction();
+  for (const auto& share : response.shares()) {
+    shares[share.name()] = share.fraction();
+    const TenantLimits::Tenant* tenant = current_->Find(share.name());
+    if (tenant == nullptr || tenant->allowance == nullptr) continue;
+    tenant->allowance->OnClusterDeletions(share.deleted_keys());
+  }
   for (const auto& [name, tenant] : current_->tenants) {
     const auto found = shares.find(name);
     const double share = found == shares.end() ? response.default_fraction() : found->second;
@@ -72,6 +92,12 @@ void TenantTable::TakeActivity(replicapb::TenantSyncRequest* request) {
     activity->set_name(name);
     *request->add_activity() = *std::move(activity);
   }
+}
+
+bool TenantTable::MayLock(std::string_view name, std::string_view key) const {
+  const std::shared_ptr<const TenantLimits> limits = Get();
+  const TenantLimits::Tenant* tenant = limits == nullptr ? nullptr : limits->Find(name);
+  return tenant == nullptr || tenant->rights->HasKey(key, /*raw=*/false);
 }
 
 void TenantTable::CountRefusalForRights(std::string_view name) const {

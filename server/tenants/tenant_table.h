@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "lib/access/published.h"
+#include "protocol/grants.h"
+#include "server/tenants/cleanup_allowance.h"
 #include "server/tenants/throttle.h"
 
 namespace tikv::server {
@@ -26,12 +28,16 @@ struct ClosedKeyspaces {
   bool operator==(const ClosedKeyspaces&) const = default;
 };
 
-// A snapshot of the table.  Immutable but for the throttles, which later snapshots share.
+// A snapshot of the table.  Immutable but for the throttles and allowances, which later snapshots
+// share.
 struct TenantLimits {
   struct Tenant {
     std::shared_ptr<Throttle> throttle;
     double rate = 0;  // Of the whole cluster.
     QuotaState quota = QuotaState::kWithin;
+    std::shared_ptr<CleanupAllowance> allowance;  // Null while it is within its quota.
+    bool out_of_regions = false;
+    std::shared_ptr<const protocol::Rights> rights;
   };
 
   const Tenant* Find(std::string_view name) const {
@@ -55,6 +61,8 @@ class TenantTable {
   uint64_t stamp() const { return limits_.stamp(); }  // Rises with each Set.
   // Null if there is neither a tenant nor a closed keyspace.
   std::shared_ptr<const TenantLimits> Get() const { return limits_.Get(); }
+  // False if the name is a tenant's, and that tenant cannot lock the key.
+  bool MayLock(std::string_view name, std::string_view key) const;
   void CountRefusalForRights(std::string_view name) const;
 
   // New rates take effect with the next SetShares.
@@ -63,6 +71,8 @@ class TenantTable {
   void TakeActivity(replicapb::TenantSyncRequest* request);
 
  private:
+  void Restrict(const replicapb::Restrictions& restrictions, TenantLimits* next) const;
+
   Throttle::Shared shared_;
   std::shared_ptr<const TenantLimits> current_ = std::make_shared<TenantLimits>();
   access::Published<TenantLimits> limits_;

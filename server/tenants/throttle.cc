@@ -19,6 +19,7 @@ void Throttle::SetRate(double rate) {
   }
   bucket_.Take(0, now_);
   bucket_.SetRate(rate, rate * kBurstSeconds);
+  bucket_.LimitDebt(kMaxDebt);
   limited_ = rate > 0;
 }
 
@@ -31,8 +32,22 @@ bool Throttle::TryPay(Charge* charge, MonotonicTime now) {
 bool Throttle::Pay(Charge* charge) {
   if (!limited_) return true;
   if (bucket_.Level(now_) < 0) return false;
-  charge->prepaid = charge->known + expected_[charge->kind];
-  bucket_.Take(charge->prepaid, now_);
+  const double before = bucket_.Level(now_);
+  Spend(charge->known + expected_[charge->kind]);
+  charge->prepaid = before - bucket_.Level(now_);  // What was forgiven must not be refunded.
+  return true;
+}
+
+void Throttle::Spend(double units) {
+  bucket_.Take(units, now_);
+  bucket_.LimitDebt(kMaxDebt);
+}
+
+bool Throttle::TrySplit(size_t keys) {
+  const MonotonicTime now = shared_.clock->Now();
+  const MutexLock lock(&mutex_);
+  if (splits_.Level(now) < 0) return false;
+  splits_.Take(static_cast<double>(keys), now);
   return true;
 }
 
@@ -100,7 +115,7 @@ void Throttle::Finish(const Charge& charge, double units) {
   activity_.set_requests(activity_.requests() + 1);
   activity_.set_units(activity_.units() + units);
   if (!limited_) return;
-  bucket_.Take(units - charge.prepaid, now_);
+  Spend(units - charge.prepaid);
   double& expected = expected_[charge.kind];
   expected += (units - charge.known - expected) / 8;
 }
@@ -115,8 +130,17 @@ void Throttle::CountRefusalForQuota() {
   activity_.set_refused_for_quota(activity_.refused_for_quota() + 1);
 }
 
+void Throttle::CountDeletions(uint64_t keys) {
+  const MutexLock lock(&mutex_);
+  activity_.set_deleted_keys(activity_.deleted_keys() + keys);
+}
+
 std::optional<replicapb::TenantActivity> Throttle::TakeActivity() {
   const MutexLock lock(&mutex_);
+  if (limited_) {
+    const Duration debt = bucket_.Debt(shared_.clock->Now());
+    activity_.set_debt_ms(static_cast<uint32_t>(debt / std::chrono::milliseconds(1)));
+  }
   if (activity_.delayed() == 0) activity_.set_delayed(waiters_.size());
   if (activity_.ByteSizeLong() == 0) return std::nullopt;
   return std::exchange(activity_, {});

@@ -9,6 +9,8 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "lib/base/mutex.h"
 #include "lib/env/executor.h"
@@ -32,13 +34,17 @@ struct Charge {
 };
 
 // A token bucket with a queue.  A request starts when the tenant has no debt, pays what it is
-// expected to cost, and settles the rest when it ends.  Debt is never forgiven, and all connections
-// share the bucket.  Thread-safe.
+// expected to cost, and settles the rest when it ends.  All connections share the bucket.  Debt
+// beyond kMaxDebt is forgiven, so that one large request cannot shut its tenant out for long.
+// Thread-safe.
 class Throttle : public std::enable_shared_from_this<Throttle> {
  public:
   static constexpr size_t kKinds = 48;
   static constexpr double kBurstSeconds = 0.25;
   static constexpr Duration kMaxWait = std::chrono::seconds(1);  // Some clients time out after two.
+  static constexpr Duration kMaxDebt = std::chrono::seconds(10);
+  // Also without a rate, so that PD's count of the tenant's regions can keep up.
+  static constexpr double kSplitKeysPerSecond = 256;
   // Of waiting requests, each counted with 1 KiB more.  A larger one may wait alone.
   static constexpr size_t kMaxTenantBytes = size_t{4} << 20;
   static constexpr size_t kMaxStoreBytes = size_t{64} << 20;
@@ -50,7 +56,9 @@ class Throttle : public std::enable_shared_from_this<Throttle> {
     std::atomic<size_t> waiting_bytes{0};
   };
 
-  explicit Throttle(Shared* shared) : shared_(*shared) {}
+  Throttle(Shared* shared, std::string tenant) : shared_(*shared), tenant_(std::move(tenant)) {}
+
+  const std::string& tenant() const { return tenant_; }
 
   // Units a second; 0: no limit.
   void SetRate(double rate);
@@ -63,10 +71,13 @@ class Throttle : public std::enable_shared_from_this<Throttle> {
   // Also for requests that started without asking.
   void Finish(const Charge& charge, double units);
   void RefuseWaiting();
+  // False: it is too soon after the tenant's earlier splits.
+  bool TrySplit(size_t keys);
 
   void CountRefusalForRights();
   void CountRefusalForQuota();
-  // Since the last call, and without the name; nullopt if the tenant was idle.
+  void CountDeletions(uint64_t keys);
+  // Since the last call, and without the name; nullopt if the tenant was idle and has no debt.
   std::optional<replicapb::TenantActivity> TakeActivity();
 
  private:
@@ -79,14 +90,18 @@ class Throttle : public std::enable_shared_from_this<Throttle> {
 
   bool TryPay(Charge* charge, MonotonicTime now);
   bool Pay(Charge* charge) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Spend(double units) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Callback<bool> PopWaiter() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Arm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnTimer();
 
   Shared& shared_;
+  const std::string tenant_;
   std::atomic<bool> limited_{false};  // Written under the mutex.
   Mutex mutex_;
   TokenBucket<MonotonicTime> bucket_ ABSL_GUARDED_BY(mutex_){0, 0};
+  TokenBucket<MonotonicTime> splits_ ABSL_GUARDED_BY(mutex_){kSplitKeysPerSecond,
+                                                             kSplitKeysPerSecond};
   MonotonicTime now_ ABSL_GUARDED_BY(mutex_);  // The latest that any thread has seen.
   // By kind, a moving average of what requests cost beyond Charge::known.
   std::array<double, kKinds> expected_ ABSL_GUARDED_BY(mutex_) = {};

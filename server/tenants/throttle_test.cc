@@ -30,7 +30,7 @@ class ThrottleTest : public ::testing::Test {
   sim::Machine machine_{&sim_, "store"};
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("timers");
   Throttle::Shared shared_{machine_.clock(), strand_.get()};
-  std::shared_ptr<Throttle> throttle_ = std::make_shared<Throttle>(&shared_);
+  std::shared_ptr<Throttle> throttle_ = std::make_shared<Throttle>(&shared_, "app");
   int served_ = 0;
   int refused_ = 0;
 };
@@ -57,12 +57,27 @@ TEST_F(ThrottleTest, DebtSurvivesANewShareButNotTheEndOfTheLimit) {
   throttle_->Finish({}, 10'000);
   throttle_->SetRate(200);
   StartClient(1);
-  sim_.RunFor(seconds(40));
+  sim_.RunFor(seconds(4));
   EXPECT_EQ(served_, 0);
   throttle_->SetRate(0);
   sim_.RunFor(milliseconds(100));
   EXPECT_GT(served_, 0);
   EXPECT_EQ(shared_.waiting_bytes, 0U);
+}
+
+TEST_F(ThrottleTest, DebtIsBoundedAndReported) {
+  throttle_->SetRate(100);
+  Charge split{.known = 200'000};
+  ASSERT_TRUE(throttle_->TryStart(&split, shared_.clock->Now()));
+  throttle_->Finish(split, split.known);
+  EXPECT_EQ(throttle_->TakeActivity()->debt_ms(), 10'000U);
+  sim_.RunFor(seconds(4));
+  EXPECT_NEAR(throttle_->TakeActivity()->debt_ms(), 6'000, 10) << "although it was idle";
+  throttle_->SetRate(10);
+  EXPECT_EQ(throttle_->TakeActivity()->debt_ms(), 10'000U);
+  StartClient(1);
+  sim_.RunFor(seconds(11));
+  EXPECT_GT(served_, 0);
 }
 
 TEST_F(ThrottleTest, TheQueueIsBounded) {

@@ -20,6 +20,8 @@ MonotonicTime PosixClock::Now() { return {Read(CLOCK_MONOTONIC_RAW)}; }
 MonotonicTime PosixClock::CoarseNow() { return {Read(CLOCK_MONOTONIC_COARSE)}; }
 WallTime PosixClock::Wall() { return {Read(CLOCK_REALTIME)}; }
 
+Duration ThreadCpuTime() { return Duration(Read(CLOCK_THREAD_CPUTIME_ID)); }
+
 uint64_t EntropySeed() {
   uint64_t seed = 0;
   CHECK_EQ(getrandom(&seed, sizeof(seed), 0), ssize_t{sizeof(seed)});

@@ -13,6 +13,9 @@ class PosixClock final : public Clock {
   WallTime Wall() override;
 };
 
+// The processor time that the calling thread has used.  A system call.
+Duration ThreadCpuTime();
+
 // For the one seed that a process draws at start (getrandom).
 uint64_t EntropySeed();
 

@@ -16,7 +16,9 @@ Json GrantEntryJson(const AccessStatus& status, const GrantStatus& entry) {
                   {"quota", traffic.refused_for_quota}};
   Json usage = {{"bytes", entry.storage.bytes},
                 {"regions", entry.storage.regions},
+                {"region_limit", RegionLimitOf(entry.storage.bytes, entry.grant->quota_bytes())},
                 {"units_per_second", traffic.units_per_second},
+                {"debt_ms", traffic.debt_ms},
                 {"over_quota", entry.storage.level != QuotaLevel::kWithin},
                 {"requests", traffic.requests},
                 {"delayed", traffic.delayed},

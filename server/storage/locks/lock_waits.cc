@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::server {
 namespace {
@@ -232,6 +233,11 @@ void LockWaits::Tell(deadlock::DeadlockRequestType type, const LockWaiter& waite
   deadlock::DeadlockRequest request;
   request.set_tp(type);
   *request.mutable_entry() = EntryOf(waiter, holder_ts);
+  if (!waiter.tenant.empty()) {
+    replicapb::WaitFields fields;
+    fields.set_tenant(std::string(waiter.tenant));
+    Extend(request.mutable_entry(), fields);
+  }
   detector_(std::move(request));
 }
 

@@ -35,7 +35,8 @@ struct LockWaiter {
   Duration patience{0};
   // The client's name for the statement, reported in wait chains.  Lives until `done` is called.
   std::string_view resource_group_tag;
-  Callback<WaitEnd> done;  // On the strand.
+  std::string_view tenant;  // As RequestTrace's, and lives as long as the tag.
+  Callback<WaitEnd> done;   // On the strand.
 };
 
 // A released lock wakes only the oldest transaction that waits for it, so a hot key costs the same

@@ -1,5 +1,10 @@
 #include "server/storage/locks/wait_for_graph.h"
 
+#include <algorithm>
+#include <set>
+
+#include "proto/extension_fields.h"
+
 namespace tikv::server {
 namespace {
 
@@ -23,9 +28,10 @@ std::optional<deadlock::DeadlockResponse> WaitForGraph::Apply(
   }
   if (request.tp() != deadlock::Detect || BytesOf(entry) > kMaxBytes) return std::nullopt;
 
-  std::vector<const Edge*> path = FindPath(entry.wait_for_txn(), entry.txn());
+  Edge added{entry, now, ExtensionOf<replicapb::WaitFields>(entry).tenant()};
+  std::vector<const Edge*> path = FindCycle(added);
   if (path.empty()) {
-    by_id_[IdOf(entry)] = edges_.insert(edges_.end(), {entry, now});
+    by_id_[IdOf(entry)] = edges_.insert(edges_.end(), std::move(added));
     bytes_ += BytesOf(entry);
     return std::nullopt;
   }
@@ -43,23 +49,34 @@ WaitForGraph::Id WaitForGraph::IdOf(const deadlock::WaitForEntry& entry) {
   return {entry.txn(), entry.wait_for_txn(), entry.key_hash()};
 }
 
-std::vector<const WaitForGraph::Edge*> WaitForGraph::FindPath(uint64_t from, uint64_t to) const {
-  std::map<uint64_t, const Edge*> reached_by = {{from, nullptr}};
-  std::vector<uint64_t> open = {from};
-  for (size_t steps = 0; !open.empty() && !reached_by.contains(to);) {
-    const uint64_t txn = open.back();
+bool WaitForGraph::LeadsTo(const Edge& first, const Edge& next) const {
+  return first.entry.wait_for_txn() == next.entry.txn() &&
+         (next.tenant.empty() || next.tenant == first.tenant || may_lock_ == nullptr ||
+          may_lock_(next.tenant, first.entry.key()));
+}
+
+std::vector<const WaitForGraph::Edge*> WaitForGraph::FindCycle(const Edge& added) const {
+  if (added.entry.txn() == added.entry.wait_for_txn()) return {};
+  std::map<const Edge*, const Edge*> reached_from;
+  std::set<std::pair<uint64_t, std::string_view>> expanded;  // Transactions, by who waits for them.
+  std::vector<const Edge*> open = {&added};
+  for (size_t steps = 0; !open.empty();) {
+    const Edge* from = open.back();
     open.pop_back();
+    const uint64_t txn = from->entry.wait_for_txn();
+    if (!expanded.emplace(txn, from->tenant).second) continue;
     for (auto it = by_id_.lower_bound({txn, 0, 0});
          it != by_id_.end() && it->second->entry.txn() == txn && ++steps <= kMaxSteps; ++it) {
-      const uint64_t next = it->second->entry.wait_for_txn();
-      if (reached_by.emplace(next, &*it->second).second) open.push_back(next);
+      const Edge* next = &*it->second;
+      if (!LeadsTo(*from, *next) || !reached_from.emplace(next, from).second) continue;
+      open.push_back(next);
+      if (!LeadsTo(*next, added)) continue;
+      std::vector<const Edge*> path;
+      for (; next != &added; next = reached_from[next]) path.push_back(next);
+      return path;
     }
   }
-  std::vector<const Edge*> path;
-  for (const Edge* edge = reached_by[to]; edge != nullptr; edge = reached_by[edge->entry.txn()]) {
-    path.push_back(edge);
-  }
-  return path;
+  return {};
 }
 
 void WaitForGraph::Forget(const Id& first, const Id& last) {

@@ -2,10 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "lib/env/clock.h"
@@ -16,6 +20,9 @@ namespace tikv::server {
 // Never holds a cycle: who would close one is told so instead.  A deadlock that is missed, for a
 // bound or a lost message, is looked for again when the waits end and clients ask anew.  Pure; not
 // thread-safe.
+//
+// Two tenants may use the same start timestamp.  So a wait for a transaction leads on to that
+// transaction's own waits only if their tenant could hold the lock that is waited for.
 class WaitForGraph {
  public:
   static constexpr size_t kMaxBytes = size_t{16} << 20;  // Beyond, the oldest edges are forgotten.
@@ -23,6 +30,8 @@ class WaitForGraph {
 
   static constexpr size_t kMaxChain = 32;  // Edges told of a cycle, the last ones.
 
+  using LockRights = std::function<bool(std::string_view tenant, std::string_view key)>;
+  void SetLockRights(LockRights may_lock) { may_lock_ = std::move(may_lock); }
   // Edges end by themselves after `life`: their store may have died.
   void SetLife(Duration life) { life_ = life; }
 
@@ -36,13 +45,16 @@ class WaitForGraph {
   struct Edge {
     deadlock::WaitForEntry entry;
     MonotonicTime since;
+    std::string tenant;  // That waits; "" if it is not restricted.
   };
 
   static Id IdOf(const deadlock::WaitForEntry& entry);
-  // From the last edge to the first; empty when there is none.
-  std::vector<const Edge*> FindPath(uint64_t from, uint64_t to) const;
+  bool LeadsTo(const Edge& first, const Edge& next) const;
+  // The edges that lead from `added` back to it, from the last to the first; empty if none do.
+  std::vector<const Edge*> FindCycle(const Edge& added) const;
   void Forget(const Id& first, const Id& last);
 
+  LockRights may_lock_;  // May be null.
   Duration life_ = std::chrono::seconds(1);
   std::list<Edge> edges_;  // Oldest first.
   std::map<Id, std::list<Edge>::iterator> by_id_;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/extension_fields.h"
+
 namespace tikv::server {
 namespace {
 
@@ -14,12 +16,15 @@ class WaitForGraphTest : public testing::Test {
     request.mutable_entry()->set_wait_for_txn(holder);
     request.mutable_entry()->set_key_hash(100 + holder);
     request.mutable_entry()->set_key(key_);
+    replicapb::WaitFields fields;
+    fields.set_tenant(tenant_);
+    Extend(request.mutable_entry(), fields);
     return graph_.Apply(request, now_);
   }
 
   WaitForGraph graph_;
   MonotonicTime now_;
-  std::string key_;
+  std::string key_, tenant_;
 };
 
 TEST_F(WaitForGraphTest, WhoClosesACycleIsToldAndNotKept) {
@@ -32,6 +37,25 @@ TEST_F(WaitForGraphTest, WhoClosesACycleIsToldAndNotKept) {
   ASSERT_EQ(found->wait_chain_size(), 3);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(found->wait_chain(i).txn(), i + 1);
   EXPECT_FALSE(Tell(1, 3));
+}
+
+TEST_F(WaitForGraphTest, TenantsWithTheSameTimestampsFormNoCycle) {
+  graph_.SetLockRights([](auto tenant, auto key) { return key == tenant || key == "shared"; });
+  const auto deadlocks = [&](std::string tenant, std::string key, uint64_t txn, uint64_t holder) {
+    tenant_ = std::move(tenant);
+    key_ = std::move(key);
+    return Tell(txn, holder).has_value();
+  };
+  EXPECT_FALSE(deadlocks("a", "a", 2, 1));
+  EXPECT_FALSE(deadlocks("b", "b", 1, 2));
+  EXPECT_TRUE(deadlocks("b", "b", 2, 1));
+
+  EXPECT_FALSE(deadlocks("a", "a", 4, 3));
+  EXPECT_FALSE(deadlocks("", "b", 3, 4)) << "nor with an administrator on other keys";
+  EXPECT_TRUE(deadlocks("", "a", 3, 4));
+
+  EXPECT_FALSE(deadlocks("a", "shared", 6, 5));
+  EXPECT_TRUE(deadlocks("b", "shared", 5, 6));
 }
 
 TEST_F(WaitForGraphTest, OfALongCycleOnlyTheEndIsTold) {

@@ -184,7 +184,9 @@ void ReadScheduler::ReadOnPool(const RequestHeader& header, RegionView view, Rea
         if (RegionError busy = CheckMemory(header, begin)) return fail(job.get(), std::move(busy));
         header.deadline = std::min(header.deadline, begin + limits_.max_read_time);
         ReadTurn turn{&header, {.fill_cache = header.fill_cache}};
+        if (header.trace != nullptr) header.trace->cpu.Start();
         Result result = job->body(job->view, &turn);
+        if (header.trace != nullptr) header.trace->cpu.Stop();
         job->view = RegionView();  // Releases the snapshot before the answer goes out.
         const MonotonicTime end = clock_->Now();
         if (header.trace != nullptr) header.trace->read_end = end;

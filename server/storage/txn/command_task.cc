@@ -449,6 +449,7 @@ void CommandTask::WaitForLock(KeyError locked) {
                     rule.shares || locked.locked().lock_type() == kvrpcpb::SharedLock,
                     Patience(),
                     rule.resource_group_tag};
+  if (header_.trace != nullptr) waiter.tenant = header_.trace->tenant;
   // Many may wait, and resolvers ask the primary for these.  Clear() would keep their memory.
   google::protobuf::RepeatedPtrField<std::string>().Swap(
       locked.mutable_locked()->mutable_secondaries());
