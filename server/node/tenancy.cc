@@ -50,13 +50,18 @@ void Tenancy::CallPd(replicapb::TenantSyncRequest request,
   request.set_cluster_id(replication_.identity.cluster.value);
   request.set_store_id(replication_.identity.store.value);
   request.set_authenticates(!process_.config.security.member_cn.empty());
+  CallTenantSync(&*replication_.pd_channel, request, std::move(done));
+}
+
+void CallTenantSync(pdchannel::PdChannel* pd, const replicapb::TenantSyncRequest& request,
+                    Callback<TenantSyncDependencies::Reply> done) {
   auto parse = [done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
     if (!bytes.ok()) return std::move(done)(bytes.status());
     replicapb::TenantSyncResponse response;
     const absl::Status parsed = rpc::ParseMessage(*bytes, protocol::kTenantSyncPath, &response);
     parsed.ok() ? std::move(done)(std::move(response)) : std::move(done)(parsed);
   };
-  replication_.pd_channel->Unary(
+  pd->Unary(
       protocol::kTenantSyncPath,
       [bytes = rpc::SerializeBytes(request)](ClusterId) { return bytes; }, std::chrono::seconds(3),
       std::move(parse));

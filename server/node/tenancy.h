@@ -10,6 +10,10 @@
 
 namespace tikv::server {
 
+// One exchange of TenantSync with PD's leader.
+void CallTenantSync(pdchannel::PdChannel* pd, const replicapb::TenantSyncRequest& request,
+                    Callback<TenantSyncDependencies::Reply> done);
+
 // For the main thread.
 class Tenancy {
  public:

@@ -123,6 +123,7 @@ absl::Status PdNode::Process::CreateMember() {
   ASSIGN_OR_RETURN(
       member, pd::Member::Create(std::move(member_options), std::move(ports), std::move(storage)));
   member->RegisterClientPort(&client_server, &router);
+  if (!config.security.member_cn.empty()) member->GuardClientPort(&client_server, &router);
   member->RegisterPeerPort(&peer_server);
   if (witness != nullptr) watched = witness->Begin(member.get());
   node->network_->Listen(&machine, pd::HostPort(config.advertise_peer_urls), &peer_port);

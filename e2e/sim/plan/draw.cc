@@ -470,6 +470,7 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   plan.options.watch = CanWatch(plan) && !Random(seed, "plan/watch").OneIn(3);
   plan.options.imports = plan.options.watch && Random(seed, "plan/imports").OneIn(2);
   plan.options.careless = CanBeCareless(plan) && Random(seed, "plan/careless").OneIn(2);
+  plan.options.access_control = plan.options.careless && Random(seed, "plan/access").OneIn(3);
   return plan;
 }
 

@@ -11,7 +11,7 @@ Plan DrawDisaster(uint64_t seed) {
   o.disaster = loses_pd ? Disaster::kLostPd : Disaster::kLostStores;
   o.rule_changes = 0;
   o.lock_wait_bound = {};
-  o.two_sites = o.rehearsals = o.watch = o.imports = o.careless = false;
+  o.two_sites = o.rehearsals = o.watch = o.imports = o.careless = o.access_control = false;
   plan.at_least.clear();
   std::erase_if(plan.faults, [](const Episode& e) {
     constexpr Fault kExcluded[] = {Fault::kBitRot,      Fault::kAddPd,      Fault::kRemovePd,

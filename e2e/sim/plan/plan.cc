@@ -126,6 +126,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("watch", watch);
   v.Field("imports", imports);
   v.Field("careless", careless);
+  v.Field("access-control", access_control);
   v.Field("patrol-interval", patrol_interval, {.min = 5e7});
   v.Field("memory-locks", memory_locks);
   v.Field("gc-lifetime", gc_lifetime);

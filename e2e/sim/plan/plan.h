@@ -88,6 +88,7 @@ struct Options {
   bool watch = false;                  // A client watches all keys.
   bool imports = false;                // It also imports keys.
   bool careless = false;               // A client misuses timestamps, locks and raw keys.
+  bool access_control = false;         // It is enforced, and that client is a tenant.
   // Between the rounds of PD's lock patrol.  Its other times are in proportion.
   Duration patrol_interval = std::chrono::seconds(1);
   bool memory_locks = true;   // Leaders keep young pessimistic locks in memory only.

@@ -175,6 +175,7 @@ class Shrinker {
     set(&Options::clock_offset, none);
     set(&Options::gc_lifetime, none);
     set(&Options::memory_locks, false);
+    set(&Options::access_control, false);
     set(&Options::careless, false);
     set(&Options::imports, false);
     set(&Options::watch, false);

@@ -120,6 +120,7 @@ absl::Status Validate(const Plan& plan) {
   if (o.watch && !CanWatch(plan)) {
     return InvalidArgument("watch needs transactions and resolved timestamps, and no lost data");
   }
+  if (o.access_control && !o.careless) return InvalidArgument("access-control needs careless");
   if (o.careless && !CanBeCareless(plan)) {
     return InvalidArgument("careless needs transactions, no bound on lock waits and no lost data");
   }

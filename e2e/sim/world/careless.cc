@@ -2,9 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "e2e/sim/world/careless_client.h"
+#include "pd/cluster/cluster.h"
 #include "pd/gc/lock_patrol.h"
 
 namespace tikv::sim {
@@ -12,6 +14,28 @@ namespace tikv::sim {
 Careless::Careless(Cluster* cluster, Violate violate)
     : cluster_(*cluster), violate_(std::move(violate)) {}
 Careless::~Careless() = default;
+
+std::string Careless::Confine() {
+  const auto enforces = [](const auto& store) { return store->node.enforces_access(); };
+  if (!cluster_.plan().options.access_control || std::ranges::all_of(cluster_.stores(), enforces)) {
+    return "";
+  }
+  pd::AccessChange change{.mode = protocol::AccessTable::ENFORCE, .grants = {}};
+  const auto grant = [&change](const std::string& name, protocol::Grant::Role role) {
+    protocol::Grant* added = &change.grants[name].emplace();
+    added->set_name(name);
+    added->set_role(role);
+    return added;
+  };
+  grant("client", protocol::Grant::ADMIN);
+  grant("watcher", protocol::Grant::ADMIN);
+  protocol::Grant* tenant = grant("careless", protocol::Grant::TENANT);
+  for (size_t i = 0; i <= cluster_.plan().workloads.size(); ++i) {
+    tenant->add_prefixes(fmt::format("{}{}", i, kCarelessMark));
+  }
+  if (pd::Cluster* pd = cluster_.pd()) pd->access().Change(change, "pd", [](const auto&) {});
+  return "the stores do not enforce access control";
+}
 
 void Careless::Begin() {
   if (!cluster_.plan().options.careless) return;

@@ -11,12 +11,14 @@ namespace tikv::sim {
 
 class CarelessClient;
 
-// I50 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
+// I50 to I52 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
 class Careless {
  public:
   Careless(Cluster* cluster, Violate violate);
   ~Careless();
 
+  // Turns access control on, if the plan wants it.  Returns "" once all stores enforce it.
+  std::string Confine();
   void Begin();
   // It sends nothing more, and leaves its locks.
   void Stop();

@@ -89,6 +89,7 @@ void CarelessClient::Play(Script script) {
 
 CarelessClient::Script CarelessClient::Draw(uint64_t start_ts) {
   cluster_.Count("careless scripts");
+  if (cluster_.plan().options.access_control && random_.OneIn(4)) return Trespass(start_ts);
   const uint64_t dice = random_.Uniform(40);
   if (dice < 12) return ReadByOwnClock();
   if (dice < 16) return PushByOwnClock();
@@ -211,6 +212,24 @@ CarelessClient::Script CarelessClient::WriteRawKey() {
   return {};
 }
 
+// It locks another's key, rolls back another's lock, or makes others follow its lock to their key.
+CarelessClient::Script CarelessClient::Trespass(uint64_t start_ts) {
+  const auto lock = cluster_.txn_ledger().mvcc().LockNumber(random_.Next());
+  if (!lock) return {};
+  const std::string& foreign = lock->primary;
+  switch (random_.Uniform(3)) {
+    case 0:
+      return {Prewrite(start_ts, foreign, foreign, 1'000)};
+    case 1:
+      return {Prewrite(start_ts, NewKey(), foreign, 1'000)};
+    default:
+      StoreRequest request;
+      request.mutable_batchrollback()->set_start_version(lock->start_ts);
+      request.mutable_batchrollback()->add_keys(foreign);
+      return {Send(foreign, std::move(request))};
+  }
+}
+
 // ---- what live clients do ----
 
 // As client-go does, it sends the same TTL however long ago the transaction began.
@@ -246,16 +265,31 @@ CarelessClient::Script CarelessClient::OutliveTtl(uint64_t start_ts) {
 // ---- steps ----
 
 CarelessClient::Step CarelessClient::Send(std::string key, StoreRequest request, Check check) {
-  return [this, key = std::move(key), request = std::move(request), check](Next next) {
+  const bool forbidden = cluster_.plan().options.access_control &&
+                         (!IsCareless(key) || (request.has_prewrite() &&
+                                               !IsCareless(request.prewrite().primary_lock())));
+  return [=, this, key = std::move(key), request = std::move(request)](Next next) {
     client::CallStore(
         driver_.context(),
         {.key = key,
          .build = [request](const client::Region&, StoreRequest* out) { *out = request; },
          .cancelled = [this] { return stopped_; }},
-        [check, next](const absl::StatusOr<StoreResponse>& response) {
-          next(response.ok() && (!check || check(*response)));
+        [=, this](const absl::StatusOr<StoreResponse>& response) {
+          if (forbidden) ExpectRefused(key, response);
+          next(!forbidden && response.ok() && (!check || check(*response)));
         });
   };
+}
+
+void CarelessClient::ExpectRefused(const std::string& key,
+                                   const absl::StatusOr<StoreResponse>& response) {
+  const std::string answer =
+      response.ok() ? response->SerializeAsString() : std::string(response.status().message());
+  if (answer.find("permission denied") != std::string::npos) {
+    cluster_.Count("trespasses refused");
+  } else if (response.ok()) {
+    violate_("I52", fmt::format("a tenant's request for {} is served outside its grant", key));
+  }
 }
 
 CarelessClient::Step CarelessClient::Wait(Duration most) {

@@ -47,6 +47,7 @@ class CarelessClient {
   Script BorrowStart();
   Script ChangePrimary(uint64_t start_ts);
   Script WriteRawKey();
+  Script Trespass(uint64_t start_ts);  // Only under access control.
   // These two are no mistakes, and must not be punished.
   Script FlushLate(uint64_t start_ts);
   Script OutliveTtl(uint64_t start_ts);
@@ -60,6 +61,7 @@ class CarelessClient {
   // Fails I51 if the transaction is rolled back within `life_ms` of the timestamp `since`.
   Step ExpectAlive(uint64_t start_ts, const std::string& primary, bool as_reader,
                    std::shared_ptr<uint64_t> since, uint64_t life_ms);
+  void ExpectRefused(const std::string& key, const absl::StatusOr<client::StoreResponse>& response);
   std::string NewKey();
   uint64_t OwnClock();
 

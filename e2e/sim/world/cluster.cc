@@ -22,6 +22,8 @@ constexpr uint32_t kMaxClientMachines = 3;
 
 constexpr Duration kRehearsal = milliseconds(200);
 
+std::vector<std::string> MemberNames() { return {"pd", "store"}; }
+
 SchedulerOptions SchedulerOptionsOf(const Plan& plan) {
   SchedulerOptions options{.seed = plan.seed, .max_task_time = plan.options.task_time};
   switch (plan.options.policy) {
@@ -181,6 +183,7 @@ void Cluster::AddPdHost(PdNodeOptions options) {
   const auto round = duration_cast<milliseconds>(o.patrol_interval);
   options.patrol = {round, round, 10 * round, 45 * round, 20 * round};
   options.audit = &pd_audit_;
+  if (o.access_control) options.config.security.member_cn = MemberNames();
   options.log = LogOf(options.config.name);
   options.config_text = fmt::format(
       "[replication]\nmax-replicas = {}\n{}"
@@ -247,6 +250,7 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   if (plan_.transactional()) options.resolved_ts_interval = plan_.options.resolved_ts_interval;
   options.mixed_timing = plan_.options.mixed_timing;
   options.memory_locks = plan_.options.memory_locks;
+  if (plan_.options.access_control) options.member_names = MemberNames();
   options.gc_interval = plan_.options.gc_interval;
   options.preemptions = plan_.options.preemptions;
   options.cache_misses = plan_.options.cache_misses;

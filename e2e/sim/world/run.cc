@@ -86,6 +86,7 @@ class Run {
                [this] { return cluster_.Settled(); })) {
       return Finish();
     }
+    Demand("I52", Allow(kRepair), [this] { return careless_.Confine(); });
     Note("the cluster has settled");
     // 2. Load, and then faults.
     nemesis_.Begin();

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "e2e/sim/world/contents.h"
+#include "e2e/sim/world/store_tenancy.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"
@@ -97,6 +98,7 @@ struct StoreNode::Process {
   absl::Status Open();
   void FindPd();
   void Identify();
+  void FollowAccessTable(const server::StoreIdentity& identity);
   void Begin(const server::StoreIdentity& identity);
   absl::Status Serve();
   void RegisterImport();
@@ -141,6 +143,7 @@ struct StoreNode::Process {
   std::optional<pdchannel::PdChannel> pd_channel;
   std::optional<server::PdClientGrpc> pd;
   metapb::Store store;
+  std::optional<StoreTenancy> tenancy;
   std::unique_ptr<server::RaftStore> regions;
   std::optional<server::StoreReporter> reporter;
 
@@ -200,8 +203,19 @@ void StoreNode::Process::Identify() {
   server::LoadOrCreateIdentity(engine.get(), &*pd, kApi, kFolder,
                                [this](absl::StatusOr<server::StoreIdentity> identity) {
                                  if (!identity.ok()) return node->End(identity.status());
-                                 Begin(*identity);
+                                 FollowAccessTable(*identity);
                                });
+}
+
+void StoreNode::Process::FollowAccessTable(const server::StoreIdentity& identity) {
+  if (node->options_.member_names.empty()) return Begin(identity);
+  tenancy.emplace(StoreTenancy::Dependencies{node->options_.member_names, identity, engine.get(),
+                                             &*pd_channel, &regions, machine.clock(),
+                                             pd_strand.get(), completions.get(), log});
+  Then(tenancy->Load(), [&] {
+    tenancy->FollowPd([this, identity] { Begin(identity); });
+    return absl::OkStatus();
+  });
 }
 
 void StoreNode::Process::Begin(const server::StoreIdentity& identity) {
@@ -293,18 +307,20 @@ absl::Status StoreNode::Process::Serve() {
   raw_storage.emplace(kApi, regions.get(), &*reads, clock);
   raw_commands.emplace(&*gate, &*raw_storage);
   server = std::make_unique<rpc::Server>(rpc::ServerOptions());
-  const server::BatchDependencies deps{&*gate,   &*raw_commands,    &transactions->commands,
-                                       &*health, &service_metrics,  &recorder,
-                                       clock,    completions.get(), shards.all};
+  server::BatchDependencies deps{&*gate,   &*raw_commands,    &transactions->commands,
+                                 &*health, &service_metrics,  &recorder,
+                                 clock,    completions.get(), shards.all};
+  deps.tenants = tenancy ? tenancy->gates() : nullptr;
   tikv_service.emplace(deps, regions.get());
   tikv_service->Register(server.get());
   transactions->deadlocks.Register(server.get());
   server::RegisterLockFreeRegions(server.get(), {pd->cluster_id(), id, engine.get(),
                                                  &transactions->resolver, background.get()});
   server::RegisterLockPatrol(server.get(), pd->cluster_id(), &transactions->resolver);
-  server::RegisterChangeData(server.get(), &transactions->feed);
+  server::RegisterChangeData(server.get(), &transactions->feed, deps.tenants);
   RegisterImport();
   regions->RegisterServices(server.get());
+  if (tenancy) tenancy->gates()->authorizer->Guard(server.get());
   service.emplace(home, server.get());
   node->network_->Listen(&machine, node->address(), &*service);
   reporter->Start();
@@ -398,6 +414,10 @@ void StoreNode::Destroy() {
 }
 
 bool StoreNode::serving() const { return running() && process_->serving; }
+
+bool StoreNode::enforces_access() const {
+  return serving() && process_->tenancy && process_->tenancy->enforces();
+}
 
 server::RaftStore* StoreNode::regions() const {
   return serving() ? process_->regions.get() : nullptr;

@@ -33,6 +33,7 @@ struct StoreNodeOptions {
   std::string name;  // Listens at "<name>:20160".
   std::string zone;  // Its label; "" for none.
   std::vector<std::string> pd_endpoints;
+  std::vector<std::string> member_names;  // Empty: it ignores access control.
   server::RaftStoreConfig raftstore;
   size_t shards = 1;
   size_t apply_workers = 1;
@@ -77,6 +78,7 @@ class StoreNode {
   const absl::Status& ended() const { return ended_; }
   bool running() const { return process_ != nullptr && ended_.ok(); }
   bool serving() const;
+  bool enforces_access() const;
 
   const StoreNodeOptions& options() const { return options_; }
   const std::string& name() const { return options_.name; }

@@ -154,7 +154,10 @@ std::unique_ptr<sim::StreamHandler> SimService::Accept(const sim::StreamHead& he
   const CallRef call(new Call(state_, nullptr, nullptr, nullptr, 0));
   call->outlet = served;
   call->path = head.path;
-  call->caller = std::make_shared<Caller>(stream.peer()->name());
+  const std::string& peer = stream.peer()->name();
+  auto caller = std::make_shared<Caller>(peer);
+  caller->certificate_name = peer.substr(0, peer.find('-'));
+  call->caller = std::move(caller);
   for (const auto& [key, value] : head.metadata) {
     call->metadata.Add(key, key.ends_with("-bin") ? Base64Encode(value) : value);
   }

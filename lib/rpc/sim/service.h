@@ -24,6 +24,7 @@ class CallObserver {
 
 // Handlers run on the machine's network strand, which plays the event loop.  Answers may come from
 // any strand and are on their way at once.  Must outlive the process; the server need not.
+// A caller's certificate bears the name of its machine, up to the first hyphen.
 //
 // Not simulated: limits and flow control of HTTP/2 (streams tell their pending bytes, though),
 // compression, trailers and initial metadata, the deadline as the server sees it.
