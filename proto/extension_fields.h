@@ -4,6 +4,7 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/unknown_field_set.h>
 
+#include <cstdint>
 #include <string>
 
 #include "proto/extensions.pb.h"
@@ -44,6 +45,16 @@ inline int ClusterFormatIn(const google::protobuf::Message& message) {
 inline void AddClusterFormat(google::protobuf::Message* message, int format) {
   replicapb::FormatFields fields;
   fields.set_cluster_format(static_cast<uint32_t>(format));
+  Extend(message, fields);
+}
+
+inline uint32_t KeyKindsIn(const google::protobuf::Message& message) {
+  return ExtensionOf<replicapb::KeyKindFields>(message).key_kinds();
+}
+
+inline void AddKeyKinds(google::protobuf::Message* message, uint32_t kinds) {
+  replicapb::KeyKindFields fields;
+  fields.set_key_kinds(kinds);
   Extend(message, fields);
 }
 

@@ -36,8 +36,14 @@ constexpr bool IsStandbyFence(uint64_t start_ts) { return start_ts >= kStandbyFe
 // family then has one table_meta, which holds the change to the checksum of the visible data.  Its
 // counts wrap around when they fall.
 inline constexpr std::string_view kAllVersionsHeader = "tikv-all-versions";
-// On a backup of transactional data under API V1: fail if there are raw keys too.
+// On a backup of transactional data under API V1: fail if there are raw keys too.  With the value
+// kOtherFamilies, only those outside the default column family count.
 inline constexpr std::string_view kRefuseRawKeysHeader = "tikv-refuse-raw-keys";
+inline constexpr std::string_view kOtherFamilies = "other-families";
+// On a raw backup under API V1: leave out the long values of transactions.  Unless the value is
+// kFindLookalikes (key_kinds.h), a range in which all keys have their form may count as empty.
+inline constexpr std::string_view kSkipTxnValuesHeader = "tikv-skip-txn-values";
+inline constexpr std::string_view kFindLookalikes = "find-lookalikes";
 // On a download: the file's SHA-256 in hex, to be checked before anything is staged.
 inline constexpr std::string_view kSha256Header = "tikv-sha256";
 // On a download of type Keyspace with a new_timestamp: of each key, keep only the newest write

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/bytes.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/memcomparable.h"
@@ -96,6 +97,17 @@ std::vector<GrantedRange> RangesOf(const Grant& grant) {
           EncodedRange(PrefixOfKeyspace(mode, id), PrefixOfKeyspace(mode, id + 1), mode == 'r'));
     }
   }
+  return ranges;
+}
+
+std::vector<GrantedRange> RegionRangesOf(const Grant& grant, bool decodable) {
+  std::vector<GrantedRange> ranges = RangesOf(grant);
+  if (!decodable) return ranges;
+  for (GrantedRange& range : ranges) {
+    range.start = RoundBoundary(range.start);
+    range.end = RoundBoundary(range.end);
+  }
+  std::erase_if(ranges, [](const GrantedRange& r) { return !r.end.empty() && r.start >= r.end; });
   return ranges;
 }
 

@@ -24,7 +24,7 @@ inline constexpr size_t kMaxGrantNameBytes = 255;  // As long as a DNS name can 
 inline constexpr int kMaxGrantItems = 64;          // Prefixes of all kinds, and keyspaces.
 inline constexpr size_t kMaxPrefixBytes = 256;
 
-// The keys with one prefix.  PD splits regions at both bounds, and never merges across them.
+// The keys with one prefix.  PD splits regions at its bounds, and never merges across them.
 struct GrantedRange {
   std::string prefix;  // As in requests.
   bool raw = false;    // Else transactional.
@@ -36,6 +36,9 @@ struct GrantedRange {
 
 // One for each key prefix, and two for each keyspace.
 std::vector<GrantedRange> RangesOf(const Grant& grant);
+// The same with the bounds that regions get.  If these must be `decodable`, those of raw prefixes
+// are rounded (lib/base/boundaries.h), and a prefix that is left without a region is missing.
+std::vector<GrantedRange> RegionRangesOf(const Grant& grant, bool decodable);
 
 // InvalidArgument unless the grant makes sense by itself in a cluster of that API version.
 absl::Status CheckGrant(const Grant& grant, bool api_v2);

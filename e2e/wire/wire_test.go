@@ -68,6 +68,7 @@ var leftOut = map[protoreflect.FullName]bool{
 // The messages of extensions.proto that add fields, and the messages that they add them to.
 var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"FormatFields":       {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"KeyKindFields":      {"pdpb.StoreHeartbeatRequest", "pdpb.SplitID"},
 	"StandbyFields":      {"pdpb.GetAllKeyspacesGCStatesResponse"},
 	"VersionFields":      {"import_sstpb.WriteBatch"},
 	"SubscriptionFields": {"cdcpb.ChangeDataRequest"},
