@@ -155,6 +155,7 @@ constexpr Rule kRules[] = {
      "tso/keyspace-groups tso/keyspace-groups/{id} ms/members/{service} ms/primary/{service}"},
     {kMonitor, "GET /resource-manager/api/v1/config/",
      "controller groups group/{name} keyspace/service-limit keyspace/service-limit/{name}"},
+    {kMonitor, "GET /pd/api/v1/", "cluster/key-kinds"},
     {kAdmin, "GET /pd/api/v1/", "debug/pprof/{name} locks"},  // The second shows keys.
 
     // ---- PD: HTTP changes ----
@@ -165,6 +166,8 @@ constexpr Rule kRules[] = {
      "store/{id}/state store/{id}/label store/{id}/weight store/{id}/limit stores/limit "
      "regions/accelerate-schedule regions/accelerate-schedule/batch regions/scatter regions/split "
      "operators checker/{name} schedulers schedulers/{name} scheduler-config/{name}/config"},
+    {kAdminChange, "POST /pd/api/v1/", "cluster/key-kinds/{kind}"},
+    {kAdminChange, "DELETE /pd/api/v1/", "cluster/key-kinds/{kind}"},
     {kAdminChange, "POST /pd/api/v1/admin/",
      "base-alloc-id reset-ts history-start log cluster/markers/snapshot-recovering "
      "cluster/markers/pitr-restore-mode unsafe/remove-failed-stores "

@@ -89,10 +89,14 @@ bool AccessRegistry::IsMember(const std::string& name) const {
   return std::ranges::count(leader_->host().member_names, name) > 0;
 }
 
-void AccessRegistry::Load(const LockedState&, GrantTable table) {
+void AccessRegistry::Load(const LockedState& state, GrantTable table) {
   table_ = std::move(table);
+  FollowKeyKinds(state);
+}
+
+void AccessRegistry::FollowKeyKinds(const LockedState& state) {
   unsplit_.clear();
-  for (const Grant& grant : table_.contents()->grants()) NoteBounds(grant);
+  for (const Grant& grant : table_.contents()->grants()) NoteBounds(state, grant);
 }
 
 absl::Status AccessRegistry::Adopt(const LockedState& state, const AccessTable& copy) {
@@ -216,12 +220,12 @@ GrantTable AccessRegistry::NextTable(const AccessChange& change) const {
 void AccessRegistry::Install(const LockedState& state, GrantTable next, MetaOps* ops) {
   const GrantChanges changes = table_.ChangesTo(next);
   table_ = std::move(next);
-  std::erase_if(unsplit_,
-                [this](const std::string& key) { return !table_.bounds().Contains(key); });
+  const FixedBounds& bounds = table_.bounds(state->decodable());
+  std::erase_if(unsplit_, [&](const std::string& key) { return !bounds.Contains(key); });
   for (const auto& [name, grant] : changes) {
     const std::string key = leader_->keys().Grants() + name;
     ops->push_back(grant ? meta::Op::Put(key, grant->SerializeAsString()) : meta::Op::Delete(key));
-    if (grant) NoteBounds(*grant);
+    if (grant) NoteBounds(state, *grant);
   }
   AccessTable head;
   head.set_version(table_.version());
@@ -230,8 +234,8 @@ void AccessRegistry::Install(const LockedState& state, GrantTable next, MetaOps*
   storage_->FollowGrants(state, changes, ops);
 }
 
-void AccessRegistry::NoteBounds(const Grant& grant) {
-  for (const protocol::GrantedRange& range : protocol::RangesOf(grant)) {
+void AccessRegistry::NoteBounds(const LockedState& state, const Grant& grant) {
+  for (const protocol::GrantedRange& range : protocol::RegionRangesOf(grant, state->decodable())) {
     unsplit_.insert({range.start, range.end});
   }
 }

@@ -48,7 +48,9 @@ class AccessRegistry {
   bool IsMember(const std::string& name) const;
 
   const GrantTable& table(const LockedState&) const { return table_; }
-  void Load(const LockedState&, GrantTable table);
+  void Load(const LockedState& state, GrantTable table);
+  // After ClusterState::decodable has changed.
+  void FollowKeyKinds(const LockedState& state);
   // Takes a store's copy if it is newer.  InvalidArgument if no PD can have made it.
   absl::Status Adopt(const LockedState& state, const AccessTable& copy);
   // Takes the keyspace out of all grants, and revokes those that have nothing else.
@@ -64,7 +66,7 @@ class AccessRegistry {
   absl::Status CheckKeepsAccess(const GrantTable& next, const std::string& caller) const;
   GrantTable NextTable(const AccessChange& change) const;
   void Install(const LockedState& state, GrantTable next, MetaOps* ops);
-  void NoteBounds(const Grant& grant);
+  void NoteBounds(const LockedState& state, const Grant& grant);
 
   Leadership* const leader_;
   Checkers* const checkers_;

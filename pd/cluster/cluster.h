@@ -8,6 +8,7 @@
 #include "pd/cluster/bootstrapper.h"
 #include "pd/cluster/heartbeats.h"
 #include "pd/cluster/loader.h"
+#include "pd/cluster/lookup_guard.h"
 #include "pd/cluster/region_jobs.h"
 #include "pd/cluster/scheduling_loop.h"
 #include "pd/cluster/tenants.h"
@@ -71,6 +72,7 @@ class Cluster : public meta::LeaderListener {
   Heartbeats& heartbeats() { return heartbeats_; }
   Tenants& tenants() { return tenants_; }
   RegionJobs& jobs() { return jobs_; }
+  LookupGuard& lookups() { return lookups_; }
   IdSequence& ids() { return parts_.ids; }
   Markers& markers() { return parts_.markers; }
   Settings& settings() { return parts_.settings; }
@@ -80,6 +82,7 @@ class Cluster : public meta::LeaderListener {
   LabelRegistry& labels() { return parts_.labels; }
   AccessRegistry& access() { return parts_.access; }
   KeyspaceRegistry& keyspaces() { return parts_.keyspaces; }
+  KeyKindRegistry& key_kinds() { return parts_.key_kinds; }
   SafePointRegistry& safe_points() { return parts_.safe_points; }
   OperatorDispatcher& operators() { return parts_.dispatcher; }
   Checkers& checkers() { return parts_.checkers; }
@@ -92,6 +95,7 @@ class Cluster : public meta::LeaderListener {
   Heartbeats heartbeats_{&parts_};
   Tenants tenants_{&parts_};
   RegionJobs jobs_{&parts_.leader, &parts_.dispatcher};
+  LookupGuard lookups_{&parts_.leader, &parts_.dispatcher};
   SchedulingLoop loop_{&parts_};
   Loader loader_{&parts_, [this](uint64_t term) { loop_.Start(term); }};
 };

@@ -19,7 +19,12 @@ class LabelRegistry {
              Callback<absl::Status> done);
 
   const LabelTable& table(const LockedState&) const { return labels_; }
-  void Load(const LockedState&, LabelTable labels) { labels_ = std::move(labels); }
+  void Load(const LockedState& state, LabelTable labels) {
+    labels_ = std::move(labels);
+    FollowKeyKinds(state);
+  }
+  // After ClusterState::decodable has changed.
+  void FollowKeyKinds(const LockedState& state) { labels_.SetDecodable(state->decodable()); }
   // Removes the labels whose time to live has passed.
   void Expire(const LockedState& state);
 

@@ -54,6 +54,7 @@ std::optional<LockedState> Leadership::TryLock() const {
 }
 
 ClusterView Leadership::View(const LockedState& state) {
+  const bool decodable = state->decodable();
   return {state->regions,
           state->stores,
           state->config,
@@ -67,7 +68,8 @@ ClusterView Leadership::View(const LockedState& state) {
           &state->hot,
           since_ms_,
           state->format,
-          &state->access.bounds()};
+          &state->access.bounds(decodable),
+          decodable};
 }
 
 void Leadership::Change(absl::FunctionRef<absl::Status(const LockedState&, MetaOps*)> change,

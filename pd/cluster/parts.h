@@ -1,6 +1,7 @@
 // ClusterParts: the classes that own the leader's state, wired together.
 #pragma once
 
+#include "pd/cluster/key_kind_registry.h"
 #include "pd/cluster/keyspace_registry.h"
 #include "pd/cluster/label_registry.h"
 #include "pd/cluster/recovery_runner.h"
@@ -34,6 +35,7 @@ struct ClusterParts {
   TrafficMeter traffic{&leader};
   AccessRegistry access{&leader, &checkers, &enforcement, &storage};
   KeyspaceRegistry keyspaces{&leader, &markers, &checkers, &safe_points, &enforcement, &access};
+  KeyKindRegistry key_kinds{&leader, &markers, &checkers, &rules, &labels, &access};
   Settings settings{&leader, &checkers, &rules, &mode};
   StoreRegistry stores{&leader, &dispatcher, &checkers, &settings, &mode, &format};
   SchedulerRegistry schedulers{&leader, &dispatcher, &settings, &stores};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
@@ -98,7 +99,10 @@ void RegionJobs::Split(std::vector<std::string> keys, uint64_t retry_limit,
   if (!leader_->Lock()->config.schedule().allow_split) {
     return std::move(done)(FailedPrecondition("schedule.enable-tikv-split-region is false"));
   }
-  for (std::string& key : keys) key.resize(WithoutVersionSuffix(key).size());  // As stores do.
+  const bool decodable = leader_->Lock()->decodable();
+  for (std::string& key : keys) {  // As stores do.
+    key = decodable ? RoundBoundary(key) : std::string(WithoutVersionSuffix(key));
+  }
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   const auto attempts = static_cast<int64_t>(1 + std::min(retry_limit, kMaxRetries));

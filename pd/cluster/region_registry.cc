@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 
@@ -61,7 +62,8 @@ void RegionRegistry::AllocateSplitIds(const metapb::Region& region, uint32_t cou
   if (absl::Status s = CheckSplit(region, count); !s.ok()) return std::move(done)(std::move(s));
   if (count == 0) return std::move(done)(std::vector<pdpb::SplitID>());
   const uint64_t peers = region.peers_size();
-  auto assign = [this, count, peers,
+  const uint32_t kinds = leader_->Lock()->key_kinds();
+  auto assign = [this, count, peers, kinds,
                  done = std::move(done)](absl::StatusOr<uint64_t> last) mutable {
     if (!last.ok()) return std::move(done)(last.status());
     uint64_t next = *last - count * (1 + peers) + 1;
@@ -74,6 +76,7 @@ void RegionRegistry::AllocateSplitIds(const metapb::Region& region, uint32_t cou
       }
       id.set_new_region_id(next++);
       for (uint64_t i = 0; i < peers; ++i) id.add_new_peer_ids(next++);
+      AddKeyKinds(&id, kinds);
     }
     std::move(done)(std::move(ids));
   };

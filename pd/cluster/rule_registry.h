@@ -22,7 +22,12 @@ class RuleRegistry {
   void Change(RuleEdit edit, Callback<absl::Status> done);
 
   const RuleTable& table(const LockedState&) const { return rules_; }
-  void Load(const LockedState&, RuleTable rules) { rules_ = std::move(rules); }
+  void Load(const LockedState& state, RuleTable rules) {
+    rules_ = std::move(rules);
+    FollowKeyKinds(state);
+  }
+  // After ClusterState::decodable has changed.
+  void FollowKeyKinds(const LockedState& state) { rules_.SetDecodable(state->decodable()); }
   // What a patch has changed.
   struct Applied {
     RuleTable::GroupIds groups;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pd/core/region_health.h"
+#include "protocol/key_kinds.h"
 
 namespace tikv::pd {
 
@@ -11,6 +12,16 @@ const SchedulerEntry* ClusterState::FindScheduler(std::string_view name) const {
       schedulers, [&](const SchedulerEntry& e) { return e.scheduler->name() == name; });
   return it == schedulers.end() ? nullptr : &*it;
 }
+
+uint32_t ClusterState::key_kinds() const {
+  uint32_t kinds = 0;
+  for (const auto& [kind, name] : protocol::kKeyKindNames) {
+    if (markers.contains(std::string(kKeyKindMarker).append(name))) kinds |= kind;
+  }
+  return kinds;
+}
+
+bool ClusterState::decodable() const { return (key_kinds() & protocol::kTxnKeys) != 0; }
 
 bool ClusterState::Initialized() const {
   if (regions.size() != 1) return regions.size() > 1;

@@ -30,6 +30,8 @@ namespace tikv::pd {
 
 // Set for good once a store has said that it uses API V2.
 inline constexpr char kApiV2Marker[] = "api-v2";
+// Followed by the name of a kind of keys that the cluster holds (protocol/key_kinds.h).
+inline constexpr char kKeyKindMarker[] = "holds-";
 
 // A scheduler, and when it runs next.
 struct SchedulerEntry {
@@ -82,6 +84,10 @@ struct ClusterState {
   const UnsafeRecovery& recovery;
 
   bool api_v2() const { return markers.contains(kApiV2Marker); }
+  // Bits of protocol::KeyKind.
+  uint32_t key_kinds() const;
+  // Whether transactional clients must be able to decode all region boundaries.
+  bool decodable() const;
   int usable_format() const { return stores.UsableFormat(format); }
   bool halted() const { return config.schedule().halted || recovery.halts_scheduling(); }
   const SchedulerEntry* FindScheduler(std::string_view name) const;

@@ -89,8 +89,9 @@ bool StorageMeter::BeginMeasurement(const LockedState& state) {
   }
   const Grant* grant = state->access.FirstFrom(next_tenant_);
   next_tenant_ = grant == nullptr ? "" : grant->name() + '\0';
-  if (grant != nullptr) current_ = Measurement{grant->name(), protocol::RangesOf(*grant)};
-  return grant != nullptr;
+  if (grant == nullptr) return false;
+  current_ = Measurement{grant->name(), protocol::RegionRangesOf(*grant, state->decodable())};
+  return true;
 }
 
 void StorageMeter::EndMeasurement(const LockedState& state, MetaOps* ops) {

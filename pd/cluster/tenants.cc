@@ -8,12 +8,13 @@ namespace {
 
 using SyncResult = absl::StatusOr<replicapb::TenantSyncResponse>;
 
-bool IsSplitFor(const RegionTable& regions, const Grant& grant) {
+bool IsSplitFor(const ClusterState& state, const Grant& grant) {
   const auto starts_region = [&](const std::string& key) {
-    const RegionPtr region = regions.ByKey(key);
+    const RegionPtr region = state.regions.ByKey(key);
     return region != nullptr && region->start() == key;
   };
-  return std::ranges::all_of(protocol::RangesOf(grant), [&](const protocol::GrantedRange& range) {
+  const auto ranges = protocol::RegionRangesOf(grant, state.decodable());
+  return std::ranges::all_of(ranges, [&](const protocol::GrantedRange& range) {
     return starts_region(range.start) && (range.end.empty() || starts_region(range.end));
   });
 }
@@ -63,7 +64,7 @@ AccessStatus Tenants::Status(std::optional<std::string_view> only) const {
   const bool confirmed = status.lagging.connected.empty() && !state->access.lost();
   for (const Grant& grant : status.table->grants()) {
     if (only && grant.name() != *only) continue;
-    status.grants.push_back({&grant, confirmed && IsSplitFor(state->regions, grant),
+    status.grants.push_back({&grant, confirmed && IsSplitFor(*state, grant),
                              parts_.storage.Of(state, grant.name()),
                              parts_.traffic.Of(state, grant.name())});
     for (const uint32_t id : grant.keyspaces()) {

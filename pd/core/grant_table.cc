@@ -8,9 +8,12 @@ namespace tikv::pd {
 GrantTable::GrantTable(AccessTable table)
     : table_(std::make_shared<const AccessTable>(std::move(table))) {
   for (const Grant& grant : table_->grants()) {
-    for (protocol::GrantedRange& range : protocol::RangesOf(grant)) {
-      bounds_.Add(std::move(range.start));
-      bounds_.Add(std::move(range.end));
+    for (const bool decodable : {false, true}) {
+      FixedBounds& bounds = decodable ? decodable_bounds_ : bounds_;
+      for (protocol::GrantedRange& range : protocol::RegionRangesOf(grant, decodable)) {
+        bounds.Add(std::move(range.start));
+        bounds.Add(std::move(range.end));
+      }
     }
   }
 }

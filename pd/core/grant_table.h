@@ -30,8 +30,10 @@ class GrantTable {
   AccessTable::Mode mode() const { return table_->mode(); }
   // PD was rebuilt, and no store has brought the table back yet.
   bool lost() const { return version() == 1; }
-  // Of all granted ranges.
-  const FixedBounds& bounds() const { return bounds_; }
+  // Of all granted ranges; see protocol::RegionRangesOf.
+  const FixedBounds& bounds(bool decodable) const {
+    return decodable ? decodable_bounds_ : bounds_;
+  }
 
   // These return null if there is none.
   const Grant* Find(std::string_view name) const;
@@ -44,7 +46,7 @@ class GrantTable {
 
  private:
   std::shared_ptr<const AccessTable> table_;
-  FixedBounds bounds_;
+  FixedBounds bounds_, decodable_bounds_;
 };
 
 }  // namespace tikv::pd

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 
@@ -125,9 +126,29 @@ std::vector<std::string> LabelTable::Expire(int64_t now_ms) {
   return changed;
 }
 
+void LabelTable::SetDecodable(bool decodable) {
+  if (decodable == decodable_) return;
+  std::vector<RegionLabelRule> rules;
+  for (auto& [id, entry] : rules_) rules.push_back(std::move(entry.rule));
+  *this = LabelTable();
+  decodable_ = decodable;
+  Load(std::move(rules));
+}
+
+std::vector<KeyRange> LabelTable::RegionRanges(const RegionLabelRule& rule) const {
+  if (!decodable_) return rule.ranges;
+  std::vector<KeyRange> ranges;
+  for (const auto& [start, end] : rule.ranges) {
+    KeyRange rounded(RoundBoundary(start), RoundBoundary(end));
+    if (end.empty() || rounded.first < rounded.second) ranges.push_back(std::move(rounded));
+  }
+  return ranges;
+}
+
 void LabelTable::Insert(Entry entry) {
   const RegionLabelRule& rule = entry.rule;
-  for (const auto& [start, end] : rule.ranges) {
+  entry.ranges = RegionRanges(rule);
+  for (const auto& [start, end] : entry.ranges) {
     ++bounds_[start];
     ++bounds_[end];
   }
@@ -145,7 +166,7 @@ void LabelTable::Erase(const std::string& id) {
   const auto it = rules_.find(id);
   if (it == rules_.end()) return;
   const RegionLabelRule& rule = it->second.rule;
-  for (const auto& [start, end] : rule.ranges) {
+  for (const auto& [start, end] : it->second.ranges) {
     if (--bounds_[start] == 0) bounds_.erase(start);
     if (--bounds_[end] == 0) bounds_.erase(end);
   }
@@ -173,7 +194,7 @@ std::vector<std::string> LabelTable::DenyEdges(std::string_view label) const {
   };
   std::map<std::string_view, Boundary> boundaries;
   for (size_t rank = 0; rank < ranked.size(); ++rank) {
-    for (const auto& [start, end] : ranked[rank]->ranges) {
+    for (const auto& [start, end] : rules_.at(ranked[rank]->id).ranges) {
       boundaries[start].opens.push_back(rank);
       if (!end.empty()) boundaries[end].closes.push_back(rank);
     }
@@ -206,7 +227,7 @@ std::vector<const RegionLabelRule*> LabelTable::All() const {
 std::map<std::string, std::string> LabelTable::LabelsOf(const RegionInfo& region) const {
   std::vector<const RegionLabelRule*> matching = All();
   std::erase_if(matching, [&](const RegionLabelRule* rule) {
-    return std::ranges::none_of(rule->ranges,
+    return std::ranges::none_of(rules_.at(rule->id).ranges,
                                 [&](const KeyRange& range) { return RangeCovers(range, region); });
   });
   SortByPrecedence(&matching);

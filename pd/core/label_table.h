@@ -34,6 +34,8 @@ class LabelTable {
   // Drops expired labels, and the rules left without any. Returns the ids that changed. Takes
   // constant time if nothing is due.
   std::vector<std::string> Expire(int64_t now_ms);
+  // Whether labels apply to the rules' ranges with their keys rounded by RoundBoundary.
+  void SetDecodable(bool decodable);
 
   // nullptr if there is no such rule. The pointers are valid until the next change.
   const RegionLabelRule* Find(const std::string& id) const;
@@ -54,11 +56,13 @@ class LabelTable {
  private:
   struct Entry {
     RegionLabelRule rule;
-    size_t bytes = 0;  // Serialized.
+    size_t bytes = 0;                   // Serialized.
+    std::vector<KeyRange> ranges = {};  // In force; see SetDecodable.
   };
 
   absl::Status CheckLimits(const std::map<std::string, Entry>& sets,
                            const std::vector<std::string>& replaced) const;
+  std::vector<KeyRange> RegionRanges(const RegionLabelRule& rule) const;
   void Insert(Entry entry);
   void Erase(const std::string& id);
   // Rebuilds the edges if a rule with one of their labels has changed.
@@ -73,6 +77,7 @@ class LabelTable {
   std::map<std::string, size_t, std::less<>> bounds_;      // How many ranges start or end at a key.
   std::vector<std::string> schedule_edges_, merge_edges_;  // See DenyEdges.
   bool deny_edges_stale_ = false;
+  bool decodable_ = false;
 };
 
 }  // namespace tikv::pd

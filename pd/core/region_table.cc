@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 
@@ -197,6 +198,7 @@ void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iter
   AddSizes(*region, +1);
   Count(*region, +1);
   reported_ += region->reported;
+  raw_boundaries_ += !IsDecodable(region->start());
   seams_ += SeamsAt(by_key_.insert(next, Entry{HeadOf(region->start()), region}));
   const uint64_t id = region->meta.id();
   by_id_.emplace(id, std::move(region));
@@ -279,6 +281,7 @@ RegionPtr RegionTable::Remove(RegionId id) {
   AddSizes(*gone, -1);
   Count(*gone, -1);
   reported_ -= gone->reported;
+  raw_boundaries_ -= !IsDecodable(gone->start());
   return gone;
 }
 

@@ -111,6 +111,8 @@ class RegionTable {
   std::vector<KeyRange> Holes() const;
 
   size_t size() const { return by_id_.size(); }
+  // How many regions start at a key that is not decodable (lib/base/boundaries.h).
+  size_t raw_boundaries() const { return raw_boundaries_; }
   uint64_t average_size_mib() const { return size() == 0 ? 0 : total_size_mib_ / size(); }
   uint64_t total_size_mib() const { return total_size_mib_; }
   // Regions that a heartbeat has reported, against all that are known.
@@ -180,6 +182,7 @@ class RegionTable {
   size_t seams_ = 0;
   uint64_t total_size_mib_ = 0;
   size_t reported_ = 0;
+  size_t raw_boundaries_ = 0;
 };
 
 }  // namespace tikv::pd

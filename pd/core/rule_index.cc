@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -78,13 +79,16 @@ std::vector<RulePtr> OrderRules(const RuleGroups& groups) {
   return rules;
 }
 
-RuleIndex::RuleIndex(const RuleGroups& groups, const RulePtr& fallback) {
+RuleIndex::RuleIndex(const RuleGroups& groups, const RulePtr& fallback, bool decodable) {
   const std::vector<RulePtr> ordered = OrderRules(groups);
-  std::map<std::string_view, std::vector<size_t>> edges;  // The rules that start or end at a key.
+  std::map<std::string, std::vector<size_t>> edges;  // The rules that start or end at a key.
   edges.try_emplace("");
   for (size_t i = 0; i < ordered.size(); ++i) {
-    edges[ordered[i]->start].push_back(i);
-    if (!ordered[i]->end.empty()) edges[ordered[i]->end].push_back(i);
+    const std::string start = decodable ? RoundBoundary(ordered[i]->start) : ordered[i]->start;
+    const std::string end = decodable ? RoundBoundary(ordered[i]->end) : ordered[i]->end;
+    if (!end.empty() && start >= end) continue;
+    edges[start].push_back(i);
+    if (!end.empty()) edges[end].push_back(i);
   }
   std::set<size_t> covering;
   for (auto edge = edges.begin(); edge != edges.end(); ++edge) {

@@ -37,7 +37,8 @@ class RuleIndex {
   static constexpr size_t kMaxLayouts = 256;
 
   // A range whose rules are invalid gets `fallback` instead. O(n log n) in the number of rules.
-  RuleIndex(const RuleGroups& groups, const RulePtr& fallback);
+  // `decodable`: the rules' keys are rounded with RoundBoundary.
+  RuleIndex(const RuleGroups& groups, const RulePtr& fallback, bool decodable = false);
 
   // FailedPrecondition if some range has no rule, nobody to lead or two leaders; InvalidArgument if
   // a limit is exceeded.

@@ -1,6 +1,7 @@
 #include "pd/core/rule_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -160,7 +161,7 @@ absl::Status RuleTable::Reindex() {
     return InvalidArgument("placement rules are limited to {} groups, {} rules and {} bytes",
                            kMaxGroups, kMaxRules, kMaxTotalBytes);
   }
-  RuleIndex index(groups_, derived_);
+  RuleIndex index(groups_, derived_, decodable_);
   RETURN_IF_ERROR(index.status());
   index_ = std::move(index);
   rule_count_ = rules;
@@ -180,13 +181,18 @@ absl::StatusOr<RuleTable::GroupIds> RuleTable::Follow(const ReplicationConfig& c
       changed = {kDefaultGroup};
     } else {
       groups_.at(kDefaultGroup).rules[kDefaultRule] = next;
-      index_ = RuleIndex(groups_, next);
+      index_ = RuleIndex(groups_, next, decodable_);
     }
     derived_ = next;
     derived_index_ = RuleIndex(OnlyRule(next), next);
   }
   enabled_ = config.placement_rules;
   return changed;
+}
+
+void RuleTable::SetDecodable(bool decodable) {
+  if (std::exchange(decodable_, decodable) == decodable) return;
+  index_ = RuleIndex(groups_, derived_, decodable_);
 }
 
 std::optional<std::string> RuleTable::Record(const std::string& id) const {

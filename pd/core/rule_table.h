@@ -57,6 +57,8 @@ class RuleTable {
   // Carries changed settings over to the default rule. FailedPrecondition, and no change, if that
   // rule is gone, covers only some keys, or has been given its own value for a changed setting.
   absl::StatusOr<GroupIds> Follow(const ReplicationConfig& config);
+  // Whether the index rounds the rules' keys; see RuleIndex.
+  void SetDecodable(bool decodable);
 
   // The stored form of a group's rules: a JSON list, or null for the derived default rule. nullopt
   // if the group needs no record.
@@ -79,6 +81,7 @@ class RuleTable {
   RuleIndex derived_index_, index_;
   size_t rule_count_ = 1;
   bool enabled_ = true;
+  bool decodable_ = false;
   bool stored_ = false;  // Some group has a record.
 };
 

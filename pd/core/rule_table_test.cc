@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/status.h"
 #include "pd/core/json.h"
 
@@ -44,6 +45,17 @@ TEST_F(RuleTableTest, RefusesMalformedRules) {
   EXPECT_FALSE(CheckGroupId("\xff").ok());
   EXPECT_TRUE(CheckRuleKeys(**Parse(R"("end_key":"61")"), "raw").ok());
   EXPECT_FALSE(CheckRuleKeys(**Parse(R"("end_key":"6100000000000000f801")"), "txn").ok());
+}
+
+TEST_F(RuleTableTest, RawKeysAreRoundedWhereBoundariesMustBeDecodable) {
+  ASSERT_TRUE(Set(R"("id":"short","start_key":"62","end_key":"63")").ok());
+  table_.SetDecodable(true);
+  ASSERT_TRUE(
+      Set(R"("id":"long","start_key":"656565656565656561","end_key":"656565656565656562")").ok());
+  ASSERT_EQ(table_.index().ranges().size(), 3U);
+  for (const RuleRange& range : table_.index().ranges()) EXPECT_TRUE(IsDecodable(range.end));
+  EXPECT_EQ(InForce("az") + InForce("b") + InForce("bz") + InForce("c"),
+            "default short default short default default ");
 }
 
 TEST_F(RuleTableTest, OverridesHideEarlierRulesAndGroups) {

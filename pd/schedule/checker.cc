@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pd/schedule/boundary_repair.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
 #include "pd/schedule/merge.h"
@@ -57,6 +58,7 @@ std::optional<Operator> RegionChecker::Check(const ClusterView& view, RegionPtr 
   if (!op) op = CheckLeader(view, region);
   // Late, because a rule may name a key at which stores refuse to split: repairs must still run.
   if (!op) op = CheckLabelBounds(view, *region);
+  if (!op) op = CheckRawBoundaries(view, region);
   if (!op && !Paused("merge", view.now_ms)) op = CheckMerge(view, *controller_, region);
   return op;
 }
@@ -82,6 +84,13 @@ RegionChecker::Result RegionChecker::CheckLabelBounds(const ClusterView& view,
   if (view.labels == nullptr || Paused("split", view.now_ms)) return std::nullopt;
   return SplitAtBounds(view, region, view.labels->BoundsInside(region, kMaxKeysPerSplit),
                        "labeler-split-region");
+}
+
+RegionChecker::Result RegionChecker::CheckRawBoundaries(const ClusterView& view,
+                                                        const RegionPtr& region) const {
+  if (!view.decodable || !HasRawBoundary(*region)) return std::nullopt;
+  if (Paused("split", view.now_ms) || Paused("merge", view.now_ms)) return std::nullopt;
+  return Optional(RepairBoundary(view, *controller_, region));
 }
 
 // Elections know nothing of labels, so a leader can turn up on such a store at any time.

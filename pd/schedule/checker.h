@@ -20,8 +20,8 @@ bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 // Looks at one region at a time; the first thing that is wrong makes the operator:
 // a joint configuration left behind, a damaged peer, a bound of a keyspace or a grant inside the
 // region, a placement rule that is not met (rule_checker.h), a leader on a store that rejects
-// leaders, a label rule's boundary inside the region, a size so small that it should be merged
-// (merge.h).
+// leaders, a label rule's boundary inside the region, a boundary that transactional clients cannot
+// decode (boundary_repair.h), a size so small that it should be merged (merge.h).
 class RegionChecker {
  public:
   // `controller` must outlive the checker.
@@ -44,6 +44,7 @@ class RegionChecker {
   Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckGrantedBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckLabelBounds(const ClusterView& view, const RegionInfo& region) const;
+  Result CheckRawBoundaries(const ClusterView& view, const RegionPtr& region) const;
   Result CheckRules(const ClusterView& view, const RegionInfo& region,
                     const RuleChecker& rules) const;
   Result CheckDamage(const ClusterView& view, const RegionPtr& region,

@@ -5,6 +5,7 @@
 #include "lib/base/check.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "pd/schedule/boundary_repair.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/filter.h"
@@ -88,6 +89,7 @@ const char* MergeObstacle(const ClusterView& view, const OperatorController& run
     return "denied";
   }
   if (region.meta.is_in_flashback()) return "flashback";
+  if (view.decodable && HasRawBoundary(region)) return "raw-boundary";
   if (NeedsRepair(view, region)) return "abnormal-replica";
   const auto sound = [&](const metapb::Peer& peer) { return IsSound(view, region, peer); };
   if (!std::ranges::all_of(region.meta.peers(), sound)) return "special-peer";

@@ -38,6 +38,7 @@ struct ClusterView {
   int64_t leader_since_ms = 0;               // When this PD began to lead.
   int cluster_format = kCurrentFormat;
   const FixedBounds* granted = nullptr;  // Null: there are no grants.
+  bool decodable = false;  // Transactional clients must be able to decode all boundaries.
 
   // Whether the label schedule=deny keeps balancing schedulers away from the region.
   bool Pinned(const RegionInfo& region) const {

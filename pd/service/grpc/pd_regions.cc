@@ -13,18 +13,41 @@ void SendRegion(const RegionPtr& region, Reply<pdpb::GetRegionResponse> reply) {
   reply.Send(std::move(r));
 }
 
-void GetRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
-               Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster->regions().Lookup(
-                 [&](const RegionTable& t) { return t.ByKey(request.region_key()); }),
-             std::move(reply));
+// Answers a lookup, unless LookupGuard withholds the answer: then it returns false.
+template <class Request, class Response>
+using LookupAttempt = bool (*)(Cluster*, const Request&, Reply<Response>*);
+
+// Fails before the clients' timeouts, with an error after which they all ask again.
+template <class Request, class Response>
+void RepeatLookup(Cluster* cluster, LookupAttempt<Request, Response> attempt, Request request,
+                  Reply<Response> reply, int attempts_left = 15) {
+  cluster->lookups().Pause(
+      [=, request = std::move(request), reply = std::move(reply)](bool paused) mutable {
+        if (!cluster->serving()) return reply.Fail(Leadership::NotLeader());
+        if (!paused || attempts_left == 0) {
+          return reply.Fail(
+              Unavailable("region boundaries are being repaired for transactional clients"));
+        }
+        if (attempt(cluster, request, &reply)) return;
+        RepeatLookup(cluster, attempt, std::move(request), std::move(reply), attempts_left - 1);
+      });
 }
 
-void GetPrevRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
-                   Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(
-      cluster->regions().Lookup([&](const RegionTable& t) { return t.Prev(request.region_key()); }),
-      std::move(reply));
+template <class Request, class Response, LookupAttempt<Request, Response> kAttempt>
+void GuardedLookup(Cluster* cluster, const Request& request, Reply<Response> reply) {
+  if (!kAttempt(cluster, request, &reply))
+    RepeatLookup(cluster, kAttempt, request, std::move(reply));
+}
+
+template <bool kPrevious>
+bool TryGetRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
+                  Reply<pdpb::GetRegionResponse>* reply) {
+  const std::string& key = request.region_key();
+  const RegionPtr region = cluster->regions().Lookup(
+      [&](const RegionTable& t) { return kPrevious ? t.Prev(key) : t.ByKey(key); });
+  if (cluster->lookups().MustWait(key, {&region, 1})) return false;
+  SendRegion(region, std::move(*reply));
+  return true;
 }
 
 void GetRegionByID(Cluster* cluster, const pdpb::GetRegionByIDRequest& request,
@@ -34,20 +57,22 @@ void GetRegionByID(Cluster* cluster, const pdpb::GetRegionByIDRequest& request,
              std::move(reply));
 }
 
-void ScanRegions(Cluster* cluster, const pdpb::ScanRegionsRequest& request,
-                 Reply<pdpb::ScanRegionsResponse> reply) {
+bool TryScanRegions(Cluster* cluster, const pdpb::ScanRegionsRequest& request,
+                    Reply<pdpb::ScanRegionsResponse>* reply) {
   auto regions = cluster->regions().Scan(request.start_key(), request.end_key(), request.limit());
+  if (cluster->lookups().MustWait(request.start_key(), regions)) return false;
   pdpb::ScanRegionsResponse r;
   for (const RegionPtr& region : regions) {
     *r.add_region_metas() = region->meta;
     *r.add_leaders() = region->leader;
     FillRegion(*region, r.add_regions());
   }
-  reply.Send(std::move(r));
+  reply->Send(std::move(r));
+  return true;
 }
 
-void BatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& request,
-                      Reply<pdpb::BatchScanRegionsResponse> reply) {
+bool TryBatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& request,
+                         Reply<pdpb::BatchScanRegionsResponse>* reply) {
   std::vector<KeyRange> ranges;
   for (const auto& range : request.ranges())
     ranges.emplace_back(range.start_key(), range.end_key());
@@ -55,13 +80,16 @@ void BatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& req
     return t.BatchScan(ranges, request.limit(), request.contain_all_key_range());
   });
   if (!regions.ok()) {
-    return reply.Error(regions.status(), absl::IsOutOfRange(regions.status())
-                                             ? pdpb::REGIONS_NOT_CONTAIN_ALL_KEY_RANGE
-                                             : pdpb::UNKNOWN);
+    reply->Error(regions.status(), absl::IsOutOfRange(regions.status())
+                                       ? pdpb::REGIONS_NOT_CONTAIN_ALL_KEY_RANGE
+                                       : pdpb::UNKNOWN);
+    return true;
   }
+  if (!ranges.empty() && cluster->lookups().MustWait(ranges.front().first, *regions)) return false;
   pdpb::BatchScanRegionsResponse r;
   for (const RegionPtr& region : *regions) FillRegion(*region, r.add_regions());
-  reply.Send(std::move(r));
+  reply->Send(std::move(r));
+  return true;
 }
 
 void AskSplit(Cluster* cluster, const pdpb::AskSplitRequest& request,
@@ -193,11 +221,16 @@ void GetOperator(Cluster* cluster, const pdpb::GetOperatorRequest& request,
 }  // namespace
 
 void PdService::RegisterRegions() {
-  Unary("GetRegion", kRegionLookup, GetRegion);
-  Unary("GetPrevRegion", kRegionLookup, GetPrevRegion);
+  Unary("GetRegion", kRegionLookup,
+        GuardedLookup<pdpb::GetRegionRequest, pdpb::GetRegionResponse, TryGetRegion<false>>);
+  Unary("GetPrevRegion", kRegionLookup,
+        GuardedLookup<pdpb::GetRegionRequest, pdpb::GetRegionResponse, TryGetRegion<true>>);
   Unary("GetRegionByID", kRegionLookup, GetRegionByID);
-  Unary("ScanRegions", kRegionLookup, ScanRegions);
-  Unary("BatchScanRegions", kRegionLookup, BatchScanRegions);
+  Unary("ScanRegions", kRegionLookup,
+        GuardedLookup<pdpb::ScanRegionsRequest, pdpb::ScanRegionsResponse, TryScanRegions>);
+  Unary("BatchScanRegions", kRegionLookup,
+        GuardedLookup<pdpb::BatchScanRegionsRequest, pdpb::BatchScanRegionsResponse,
+                      TryBatchScanRegions>);
   Unary("AskSplit", kOrdinary, AskSplit);
   Unary("AskBatchSplit", kOrdinary, AskBatchSplit);
   Unary("ReportSplit", kOrdinary, ReportSplit);

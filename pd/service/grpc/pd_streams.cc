@@ -1,6 +1,10 @@
 // pdpb.PD: the streams but Tso.
+#include <map>
+
+#include "lib/base/boundaries.h"
 #include "lib/base/status.h"
 #include "lib/env/clock.h"
+#include "pd/schedule/boundary_repair.h"
 #include "pd/service/grpc/pd_service.h"
 #include "pd/service/grpc/stream_backlog.h"
 
@@ -191,6 +195,8 @@ class QueryStream : public rpc::StreamHandler {
       LookUp(request_.ids(), metrics_->by_id, &by_id,
              [&](uint64_t id) { return regions.ById(RegionId(id)); });
     });
+    Withhold(request_.keys(), &by_key);
+    Withhold(request_.prev_keys(), &by_prev_key);
     for (const RegionPtr& region : by_key) r->add_key_id_map(Add(region, r));
     for (const RegionPtr& region : by_prev_key) r->add_prev_key_id_map(Add(region, r));
     for (int i = 0; i < request_.ids_size(); ++i) {
@@ -198,6 +204,19 @@ class QueryStream : public rpc::StreamHandler {
       if (Add(by_id[i], r) == 0 && request_.ids(i) != 0) {
         (*r->mutable_regions_by_id())[request_.ids(i)];
       }
+    }
+  }
+
+  // A client asks again for a key without a region, so the others in the message need not wait.
+  void Withhold(const google::protobuf::RepeatedPtrField<std::string>& keys,
+                std::vector<RegionPtr>* found) const {
+    std::map<const RegionInfo*, bool> waits;  // So that a region costs the lock only once.
+    for (int i = 0; i < keys.size(); ++i) {
+      RegionPtr& region = (*found)[i];
+      if (region == nullptr || !IsDecodable(keys[i]) || !HasRawBoundary(*region)) continue;
+      const auto [it, first] = waits.try_emplace(region.get());
+      if (first) it->second = cluster_->lookups().MustWait(keys[i], {&region, 1});
+      if (it->second) region = nullptr;
     }
   }
 

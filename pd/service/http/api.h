@@ -166,6 +166,7 @@ void RegisterAdminRoutes(Api& api);
 void RegisterRecoveryRoutes(Api& api);
 void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
+void RegisterKeyKindRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
 void RegisterLockRoutes(Api& api);
 void RegisterBackupRoutes(Api& api);  // And their gauges.

@@ -10,6 +10,7 @@
 #include "lib/metrics/metrics.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
+#include "protocol/key_kinds.h"
 
 namespace tikv::pd {
 namespace {
@@ -47,6 +48,8 @@ absl::StatusOr<Json> BackupStatusJson(Cluster& cluster) {
   ASSIGN_OR_RETURN(const auto standby, ReadPosition(cluster, protocol::kStandbyPositionItem));
   Json status = Json::object();
   if (log) status["log"] = PositionJson(cluster, *log);
+  const uint32_t kinds = cluster.Read([](const ClusterState& s) { return s.key_kinds(); });
+  if (log && (kinds & protocol::kRawKeys) != 0) status["log"]["lacks_raw_keys"] = true;
   if (standby) {
     status["standby"] = PositionJson(cluster, *standby);
     status["standby"]["readable"] = *standby != 0 && fresh.ok() && fresh->Compose() <= *standby;

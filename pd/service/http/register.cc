@@ -25,6 +25,7 @@ std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router
   RegisterAdminRoutes(*routes);
   RegisterRecoveryRoutes(*routes);
   RegisterFormatRoutes(*routes);
+  RegisterKeyKindRoutes(*routes);
   RegisterStopRoutes(*routes);
   RegisterGcRoutes(*routes);
   RegisterLockRoutes(*routes);
