@@ -4,7 +4,10 @@
 #include <memory>
 #include <optional>
 
+#include "lib/base/boundaries.h"
 #include "proto/errorpb.pb.h"
+#include "server/codec/timestamp.h"
+#include "server/storage/raw/txn_values.h"
 
 namespace tikv::server {
 namespace {
@@ -34,6 +37,16 @@ bool Overlap(std::vector<RawRange> ranges) {
     if (end.empty() || end > ranges[i].start) return true;
   }
   return false;
+}
+
+StorageError RefuseTxnValues(const RegionView& view, const std::vector<std::string>& keys) {
+  TxnValueFinder txn_values(&view);
+  for (const std::string& key : keys) {
+    const absl::StatusOr<bool> found = txn_values.IsTxnValue(key);
+    if (!found.ok()) return StorageError::Engine(found.status());
+    if (*found) return StorageError::KeyOfTxnValue();
+  }
+  return {};
 }
 
 }  // namespace
@@ -115,6 +128,29 @@ void RawStorage::Scan(const RequestHeader& header, std::string_view cf_name, Raw
       std::move(done));
 }
 
+void RawStorage::ScanParts(const RequestHeader& header, std::string_view cf_name,
+                           std::vector<RawRange> parts, const RawScanOptions& options,
+                           Callback<RawPairsResult> done) {
+  engine::Cf cf;
+  if (!FindCf(cf_name, &cf)) {
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
+  }
+  reads_->Read<RawPairsResult>(
+      header, ReadMode::kSnapshot, options.limit <= limits_.max_inline_scan,
+      [this, cf, parts = std::move(parts), options](const RegionView& view, ReadTurn* turn) {
+        RawPairsResult result;
+        size_t bytes = 0;
+        RawScanOptions rest = options;
+        for (const RawRange& part : parts) {
+          result.error = ScanInto(view, cf, part, rest, turn, &bytes, &result.pairs);
+          if (result.error) break;
+          rest.limit = options.limit - static_cast<uint32_t>(result.pairs.size());
+        }
+        return result;
+      },
+      std::move(done));
+}
+
 void RawStorage::BatchScan(const RequestHeader& header, std::string_view cf_name,
                            std::vector<RawRange> ranges, const RawScanOptions& options,
                            Callback<RawPairsResult> done) {
@@ -159,6 +195,7 @@ void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
   if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
   WriteCommand command;
   std::vector<std::string_view> keys;
+  std::vector<std::string> suspects;
   for (const RawPair& pair : pairs) {
     if (StorageError e = limits_.CheckKey(pair.key)) return std::move(done)(std::move(e));
     if (StorageError e = CheckTtl(pair.ttl_seconds)) return std::move(done)(std::move(e));
@@ -168,8 +205,10 @@ void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
       command.Put(cf, pair.key, pair.value);
     }
     if (atomic) keys.push_back(pair.key);
+    if (MayBeTxnValue(cf, pair.key)) suspects.emplace_back(pair.key);
   }
-  Write(header, std::move(command), keys, atomic, std::move(done));
+  WriteUnlessTxnValue(header, std::move(command), std::move(suspects), keys, atomic,
+                      std::move(done));
 }
 
 void RawStorage::Delete(const RequestHeader& header, std::string_view cf_name,
@@ -178,29 +217,42 @@ void RawStorage::Delete(const RequestHeader& header, std::string_view cf_name,
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
   WriteCommand command;
+  std::vector<std::string> suspects;
   for (std::string_view key : keys) {
     if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
     command.Delete(cf, codec_.Key(key));
+    if (MayBeTxnValue(cf, key)) suspects.emplace_back(key);
   }
-  Write(header, std::move(command), keys, atomic, std::move(done));
+  WriteUnlessTxnValue(header, std::move(command), std::move(suspects), keys, atomic,
+                      std::move(done));
 }
 
-void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_name,
-                             std::string_view start, std::string_view end,
-                             Callback<StorageError> done) {
-  engine::Cf cf;
-  if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
-  for (std::string_view key : {start, end}) {
-    if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
-  }
-  if (!end.empty() && start >= end) {
-    return std::move(done)(
-        RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
-  }
-  WriteCommand command;
-  command.DeleteRange(cf, codec_.Bound(start),
-                      end.empty() ? limits_.EndOfKeys() : codec_.Bound(end));
-  Write(header, std::move(command), {}, false, std::move(done));
+bool RawStorage::MayBeTxnValue(engine::Cf cf, std::string_view key) const {
+  return codec_.version() == ApiVersion::kV1 && cf == engine::Cf::kDefault &&
+         IsEncodedKey(key, kTimestampBytes);
+}
+
+void RawStorage::WriteUnlessTxnValue(const RequestHeader& header, WriteCommand command,
+                                     std::vector<std::string> suspects,
+                                     const std::vector<std::string_view>& keys, bool atomic,
+                                     Callback<StorageError> done) {
+  if (suspects.empty()) return Write(header, std::move(command), keys, atomic, std::move(done));
+  struct Verdict {
+    StorageError error;
+  };
+  RequestHeader at_leader = header;
+  at_leader.replica_read = at_leader.stale_read = false;
+  reads_->Read<Verdict>(
+      at_leader, ReadMode::kSnapshot, false,
+      [suspects = std::move(suspects)](const RegionView& view, ReadTurn*) {
+        return Verdict{RefuseTxnValues(view, suspects)};
+      },
+      [this, header, command = std::move(command), atomic,
+       owned = std::vector<std::string>(keys.begin(), keys.end()),
+       done = std::move(done)](Verdict verdict) mutable {
+        if (verdict.error) return std::move(done)(std::move(verdict.error));
+        Write(header, std::move(command), {owned.begin(), owned.end()}, atomic, std::move(done));
+      });
 }
 
 void RawStorage::Write(const RequestHeader& header, WriteCommand command,
@@ -273,16 +325,19 @@ void RawStorage::SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap
     RawGetResult got;
     uint64_t term = 0;
   };
-  ReadBody<Present> body = [this, cf, stored = codec_.Key(swap.key)](const RegionView& view,
-                                                                     ReadTurn* turn) {
+  const bool suspect = MayBeTxnValue(cf, swap.key);
+  ReadBody<Present> body = [this, cf, suspect, stored = codec_.Key(swap.key)](
+                               const RegionView& view, ReadTurn* turn) {
     Present present;
     present.got = GetFrom(view, cf, stored, turn);
     present.error = std::move(present.got.error);
+    if (suspect && !present.error) present.error = RefuseTxnValues(view, {stored});
     present.term = view.term();
     return present;
   };
-  const bool here = !guard.waited();
-  reads_->Read<Present>(header, ReadMode::kDirect, here, std::move(body),
+  const bool here = !guard.waited() && !suspect;
+  reads_->Read<Present>(header, suspect ? ReadMode::kSnapshot : ReadMode::kDirect, here,
+                        std::move(body),
                         [this, header, cf, swap = std::move(swap), guard = std::move(guard),
                          done = std::move(done)](Present present) mutable {
                           RawSwapResult result;

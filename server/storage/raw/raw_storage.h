@@ -96,6 +96,9 @@ class RawStorage {
                 const std::vector<std::string_view>& keys, Callback<RawPairsResult> done);
   void Scan(const RequestHeader& header, std::string_view cf, RawRange range,
             const RawScanOptions& options, Callback<RawPairsResult> done);
+  // As one scan of disjoint `parts`, in their order.  The limit is for all of them together.
+  void ScanParts(const RequestHeader& header, std::string_view cf, std::vector<RawRange> parts,
+                 const RawScanOptions& options, Callback<RawPairsResult> done);
   // Ranges in the order of the scan.  An empty end means the next range's start.
   void BatchScan(const RequestHeader& header, std::string_view cf, std::vector<RawRange> ranges,
                  const RawScanOptions& options, Callback<RawPairsResult> done);
@@ -105,12 +108,14 @@ class RawStorage {
                 Callback<RawDigestResult> done);
 
   // `atomic`: takes turns with CompareAndSwap on the same keys.  All changes of one call are
-  // applied together; of equal keys the last wins.
+  // applied together; of equal keys the last wins.  A key with a value of a transaction
+  // (txn_values.h) fails the call.
   void Put(const RequestHeader& header, std::string_view cf, const std::vector<RawPair>& pairs,
            bool atomic, Callback<StorageError> done);
   void Delete(const RequestHeader& header, std::string_view cf,
               const std::vector<std::string_view>& keys, bool atomic, Callback<StorageError> done);
-  // An empty `end` is the end of the key space, so only the last region takes it.
+  // An empty `end` is the end of the key space, so only the last region takes it.  The long values
+  // of transactions stay (txn_values.h); a range among them may take several writes.
   void DeleteRange(const RequestHeader& header, std::string_view cf, std::string_view start,
                    std::string_view end, Callback<StorageError> done);
   // Writes if the key's present value is `expected` (or absent), and tells what was there.
@@ -118,6 +123,8 @@ class RawStorage {
                       Callback<RawSwapResult> done);
 
  private:
+  struct RangeDeletionStep;
+
   RawGetResult GetFrom(const RegionView& view, engine::Cf cf, std::string_view stored_key,
                        ReadTurn* turn) const;
   StorageError ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
@@ -125,6 +132,16 @@ class RawStorage {
                         EncodedPairs* pairs) const;
   RawDigestResult DigestOf(const RegionView& view, const std::vector<RawRange>& ranges,
                            ReadTurn* turn) const;
+  bool MayBeTxnValue(engine::Cf cf, std::string_view key) const;
+  // As Write, but refuses if a transaction has a value under one of `suspects`.
+  void WriteUnlessTxnValue(const RequestHeader& header, WriteCommand command,
+                           std::vector<std::string> suspects,
+                           const std::vector<std::string_view>& keys, bool atomic,
+                           Callback<StorageError> done);
+  // These take stored keys, and an end that is not empty.
+  void DeleteAroundTxnValues(RequestHeader header, RawRange range, Callback<StorageError> done);
+  RangeDeletionStep PlanRangeDeletion(const RegionView& view, const RawRange& range,
+                                      ReadTurn* turn) const;
   void Write(const RequestHeader& header, WriteCommand command,
              const std::vector<std::string_view>& keys, bool atomic, Callback<StorageError> done);
   void SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap swap, Latches::Guard guard,

@@ -8,9 +8,12 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/memcomparable.h"
 #include "proto/errorpb.pb.h"
 #include "proto/kvrpcpb.pb.h"
 #include "server/codec/keys.h"
+#include "server/codec/records.h"
+#include "server/codec/timestamp.h"
 #include "server/storage/raw/ttl_filter.h"
 #include "server/storage/testing/fake_pool.h"
 #include "server/storage/testing/fake_replicated_engine.h"
@@ -180,6 +183,37 @@ TEST_P(RawStorageTest, DeletesRange) {
   StorageError refused = remove("rd", "ra");
   ASSERT_TRUE(refused.is_region());
   EXPECT_THAT(std::string(refused.region().message()), HasSubstr("invalid delete range"));
+}
+
+TEST(RawStorageV1Test, WritesSpareTheValuesOfTransactions) {
+  Store store;
+  const auto version = [](std::string_view key, uint64_t ts) {
+    std::string stored = EncodeMemcomparable(key);
+    AppendTimestamp(&stored, ts);
+    return stored;
+  };
+  WriteRecord write;
+  write.start_ts = 5;
+  LockRecord lock;
+  lock.start_ts = 9;
+  const std::vector<std::string> values = {version("b", 5), version("c", 9)};
+  std::vector<std::string> raw = {"a", version("b", 4), version("b", 6), version("c", 8)};
+  for (int i = 0; i < 100; ++i) raw.push_back(std::string(8'000, 'd') + std::to_string(i));
+  for (const auto& keys : {values, raw}) {
+    for (const std::string& key : keys) EXPECT_FALSE(store.Put(key, "v"));
+  }
+  EXPECT_FALSE(store.Put(version("b", 7), write.Encode(), 0, "write"));
+  EXPECT_FALSE(store.Put(EncodeMemcomparable("c"), lock.Encode(), 0, "lock"));
+  for (const std::string& key : values) {
+    EXPECT_EQ(store.Put(key, "other").name(), "KeyOfTxnValue");
+    EXPECT_EQ(store.Delete({"a", key}).name(), "KeyOfTxnValue");
+    EXPECT_EQ(store.Swap({.key = key, .expected = "v"}).error.name(), "KeyOfTxnValue");
+  }
+  EXPECT_FALSE(store.Put(version("b", 6), "other"));
+  EXPECT_FALSE(store.Wait<StorageError>(
+      [&](auto done) { store.raw.DeleteRange({}, "", "", "", std::move(done)); }));
+  for (const std::string& key : values) EXPECT_TRUE(store.Get(key).found);
+  for (const std::string& key : raw) EXPECT_FALSE(store.Get(key).found);
 }
 
 TEST_P(RawStorageTest, ComparesAndSwaps) {

@@ -75,6 +75,17 @@ StorageError StorageError::InvalidKeyMode(std::string_view command, std::string_
                       command, storage, Hex(key))};
 }
 
+StorageError StorageError::KeyKindRefused(bool raw) {
+  return {"KeyKindRefused",
+          fmt::format(R"(this cluster takes no {} keys: its stores have storage.key-kinds = "{}")",
+                      raw ? "raw" : "transactional", raw ? "txn" : "raw")};
+}
+
+StorageError StorageError::KeyOfTxnValue() {
+  return {"KeyOfTxnValue",
+          "this key holds a value of a transaction, so a raw write may not change it"};
+}
+
 StorageError StorageError::ResultTooLarge(size_t limit) {
   return {"ResultTooLarge",
           fmt::format("the result exceeds {} bytes; ask for fewer pairs at once", limit)};

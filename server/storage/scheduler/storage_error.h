@@ -40,6 +40,10 @@ class StorageError {
   // A key that does not belong to the API it was sent through.
   static StorageError InvalidKeyMode(std::string_view command, std::string_view storage,
                                      std::string_view key);
+  // A write of the kind of keys that storage.key-kinds excludes.
+  static StorageError KeyKindRefused(bool raw);
+  // A raw write to the key under which a transaction stores a long value.
+  static StorageError KeyOfTxnValue();
   static StorageError ResultTooLarge(size_t limit);
   // Never leaves storage: the answer is not in memory, so the read moves to the pool.
   static StorageError CacheMiss();
