@@ -152,6 +152,41 @@ func TestScansWithoutAnEnd(t *testing.T) {
 	require.Contains(t, next.call(guard(t), scanLock), "permission denied")
 }
 
+// No region can end between these prefixes, so the stores tell them apart by the keys.
+func TestRawTenantsShareARegionBesideTransactions(t *testing.T) {
+	t.Parallel()
+	c, ctx := startEnforcing(t, steadyRegions(1)), guard(t)
+	first := rawAs(t, c, grant(t, c, "first", `{"raw_prefixes": ["tenants/a/", "tenants/c/"], "open_scans": true}`))
+	second := rawAs(t, c, grant(t, c, "second", `{"raw_prefixes": ["tenants/b/", "b/"]}`))
+	for key, client := range map[string]*rawkv.Client{"tenants/a/1": first, "tenants/c/1": first, "tenants/b/1": second, "b/": second, "b/1": second} {
+		require.NoError(t, client.Put(ctx, []byte(key), []byte("v")))
+	}
+	require.NoError(t, commitValue(t, txnAs(t, c, c.Member()), "v", "alice", "zoe"))
+	cluster.Await(t, "the repair of all boundaries", func() bool {
+		var kinds struct {
+			Txn           bool
+			RawBoundaries int `json:"raw_boundaries"`
+		}
+		return c.Admin("GET", "/pd/api/v1/cluster/key-kinds", "", &kinds) == nil && kinds.Txn && kinds.RawBoundaries == 0
+	})
+
+	listed := func(keys, _ [][]byte, err error) string { return fmt.Sprintf("%s %v", keys, err) }
+	require.Equal(t, "[tenants/a/1 tenants/c/1] <nil>", listed(first.Scan(ctx, nil, nil, 10)))
+	require.Equal(t, "[tenants/a/1] <nil>", listed(first.Scan(ctx, []byte("tenants/a/"), nil, 1)))
+	require.Equal(t, "[tenants/c/1 tenants/a/1] <nil>", listed(first.ReverseScan(ctx, []byte("tenants/c0"), nil, 10)))
+	require.Equal(t, "[b/ b/1] <nil>", listed(second.Scan(ctx, []byte("b/"), []byte("b0"), 10)))
+	require.Equal(t, "[b/ b/1] <nil>", listed(second.Scan(ctx, []byte("b/"), nil, 2)))
+	require.Contains(t, listed(second.Scan(ctx, []byte("b/"), nil, 3)), "permission denied")
+	require.Contains(t, listed(second.Scan(ctx, []byte("tenants/b/"), []byte("tenants/d"), 10)), "permission denied")
+	_, err := second.Get(ctx, []byte("tenants/a/1"))
+	require.ErrorContains(t, err, "permission denied")
+	_, err = second.Checksum(ctx, []byte("tenants/b/"), []byte("tenants/d"))
+	require.ErrorContains(t, err, "permission denied")
+	require.ErrorContains(t, second.DeleteRange(ctx, []byte("tenants/b/"), []byte("tenants/d")), "permission denied")
+	require.NoError(t, second.DeleteRange(ctx, []byte("tenants/b/"), []byte("tenants/b0")))
+	require.Equal(t, "[tenants/a/1 tenants/c/1] <nil>", listed(first.Scan(ctx, nil, nil, 10)))
+}
+
 func TestRevokingEndsAccessOnOpenConnections(t *testing.T) {
 	t.Parallel()
 	c := startEnforcing(t, steadyRegions(1))

@@ -70,17 +70,17 @@ class TakeSnapshot final : public Command {
 }  // namespace
 
 BackupJob::BackupJob(const BackupDependencies* deps, backup::BackupRequest request,
-                     TxnBackupOptions options)
+                     BackupFlags flags)
     : deps_(*deps),
       request_(std::move(request)),
-      txn_(options),
+      flags_(flags),
       limiter_(deps->clock, request_.rate_limit()) {}
 
 absl::StatusOr<std::unique_ptr<BackupJob>> BackupJob::Create(const BackupDependencies* deps,
                                                              backup::BackupRequest request,
-                                                             TxnBackupOptions options,
+                                                             BackupFlags flags,
                                                              CancelCheck cancelled) {
-  std::unique_ptr<BackupJob> job(new BackupJob(deps, std::move(request), options));
+  std::unique_ptr<BackupJob> job(new BackupJob(deps, std::move(request), flags));
   const backup::BackupRequest& asked = job->request_;
   RETURN_IF_ERROR(job->Configure());
   for (const kvrpcpb::KeyRange& range : asked.sub_ranges())
@@ -116,7 +116,10 @@ absl::Status BackupJob::Configure() {
       return InvalidArgument("raw backups of this column family are not supported");
     }
     raw_.cf = *cf;
-    txn_.refuse_raw_keys = false;
+    raw_.skip_txn_values =
+        flags_.skip_txn_values && cf == engine::Cf::kDefault && deps_.api == ApiVersion::kV1;
+    raw_.seen = deps_.key_kinds;
+    flags_.refuse_raw_keys = false;
     raw_.now_seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
     // V1 is also what a client sends that knows of no versions.
     if (request_.dst_api_version() == kvrpcpb::V2) raw_.wanted = ApiVersion::kV2;
@@ -129,8 +132,8 @@ absl::Status BackupJob::Configure() {
     return InvalidArgument("a store with storage.enable-ttl under API V1 holds raw data only");
   txn_.after_ts = request_.start_version();
   txn_.until_ts = request_.end_version();
-  txn_.all_versions &= txn_.after_ts != 0;
-  txn_.refuse_raw_keys &= deps_.api == ApiVersion::kV1;
+  txn_.all_versions = flags_.all_versions && txn_.after_ts != 0;
+  flags_.refuse_raw_keys &= deps_.api == ApiVersion::kV1;
   if (txn_.after_ts < txn_.until_ts && txn_.until_ts != kMaxTimestamp) return absl::OkStatus();
   return InvalidArgument("end_version must be a timestamp above start_version");
 }
@@ -146,26 +149,36 @@ std::string BackupJob::UserKey(std::string_view bound) const {
 }
 
 absl::Status BackupJob::CheckNoRawKeys(const RegionView& view, const KeySpan& span) const {
-  if (!txn_.refuse_raw_keys) return absl::OkStatus();
+  if (!flags_.refuse_raw_keys) return absl::OkStatus();
   // A client that asks again for a region with a raw start can only name the plain key after it.
   const bool from_start = PlainBound(view.region().start) == PlainBound(span.lower);
   const KeySpan searched{from_start ? "" : span.lower, span.upper};
   for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite, engine::Cf::kLock}) {
+    if (cf == engine::Cf::kDefault && flags_.allow_default_family) continue;
     ASSIGN_OR_RETURN(const std::optional<std::string> key, FindRawKey(view, cf, searched));
     if (!key) continue;
     return FailedPrecondition(
-        "region {} holds raw keys in column family {}, such as {}: under API V1, a backup has "
-        "either transactional or raw data.  Delete the raw keys, or choose one kind with --only "
-        "(spec.backup.only on Kubernetes)",
+        "region {} holds raw keys in column family {}, such as {}, which this backup would "
+        "leave out.  Delete them, or choose one kind with --only (spec.backup.only on Kubernetes)",
         view.region().id.value, engine::CfName(cf), ShownKey(deps_.redaction, *key));
   }
   return absl::OkStatus();
 }
 
+// So that the backups of a mixed cluster do not read the long values of all transactions.
+absl::StatusOr<bool> BackupJob::MayHaveRawKeys(const RegionView& view, const KeySpan& span) const {
+  if (!raw_.skip_txn_values || flags_.find_lookalikes ||
+      (deps_.key_kinds != nullptr && deps_.key_kinds->Has(protocol::kLookalikeKeys))) {
+    return true;
+  }
+  ASSIGN_OR_RETURN(const auto key, FindRawKey(view, engine::Cf::kDefault, span));
+  return key.has_value();
+}
+
 // Between two raw bounds there may be no room for an encoded key.  Such a span has no range that
 // the client could ask for again, so only an error is worth an answer.
 absl::Status BackupJob::CheckBetweenKeys(const RequestHeader& header, const KeySpan& span) const {
-  if (!txn_.refuse_raw_keys) return absl::OkStatus();
+  if (!flags_.refuse_raw_keys) return absl::OkStatus();
   ASSIGN_OR_RETURN(const ReadResult read,
                    AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
                      deps_.engine->AsyncRead(header, std::move(done));
@@ -245,7 +258,8 @@ absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
       return absl::OkStatus();
     }
   }
-  return WriteFiles(read.view, span, response);
+  ASSIGN_OR_RETURN(const bool worth_a_scan, MayHaveRawKeys(read.view, span));
+  return worth_a_scan ? WriteFiles(read.view, span, response) : absl::OkStatus();
 }
 
 absl::Status BackupJob::WriteFiles(const RegionView& view, const KeySpan& span,

@@ -27,16 +27,26 @@ struct BackupDependencies {
   Clock* clock = nullptr;
   std::string redaction;  // security.redact-info-log.  It applies to errors, which are logged too.
   std::function<uint64_t()> max_file_bytes;
+  SeenKeyKinds* key_kinds = nullptr;  // May be null.
+};
+
+// What the headers of protocol/backup.h ask for.
+struct BackupFlags {
+  bool all_versions = false;
+  bool refuse_raw_keys = false;
+  bool allow_default_family = false;  // An exception from that.
+  bool skip_txn_values = false;
+  bool find_lookalikes = false;
 };
 
 // Covers the parts of the requested ranges that this store leads.  The client asks all stores, and
 // again for whatever none has answered.  Thread-safe.
 class BackupJob {
  public:
-  // Does not block.  Of `options`, only the two flags count.
+  // Does not block.
   static absl::StatusOr<std::unique_ptr<BackupJob>> Create(const BackupDependencies* deps,
                                                            backup::BackupRequest request,
-                                                           TxnBackupOptions options,
+                                                           BackupFlags flags,
                                                            CancelCheck cancelled);
 
   // Backs up the next part, which is within one region; nullopt if none is left.  Blocks.
@@ -48,13 +58,13 @@ class BackupJob {
     KeySpan span;
   };
 
-  BackupJob(const BackupDependencies* deps, backup::BackupRequest request,
-            TxnBackupOptions options);
+  BackupJob(const BackupDependencies* deps, backup::BackupRequest request, BackupFlags flags);
   absl::Status Configure();
   absl::Status AddSpan(const std::string& start, const std::string& end);
   bool encodes_keys() const { return !request_.is_raw_kv() || deps_.api == ApiVersion::kV2; }
   std::string UserKey(std::string_view bound) const;
   absl::Status CheckNoRawKeys(const RegionView& view, const KeySpan& span) const;
+  absl::StatusOr<bool> MayHaveRawKeys(const RegionView& view, const KeySpan& span) const;
   std::optional<Part> TakePart();
   absl::Status CheckBetweenKeys(const RequestHeader& header, const KeySpan& span) const;
   absl::Status BackUp(const RequestHeader& header, const KeySpan& span,
@@ -64,6 +74,7 @@ class BackupJob {
 
   const BackupDependencies& deps_;
   const backup::BackupRequest request_;
+  BackupFlags flags_;
   TxnBackupOptions txn_;
   RawBackupOptions raw_;
   std::vector<KeySpan> spans_;

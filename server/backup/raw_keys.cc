@@ -22,6 +22,23 @@ class RawKeySummarizer final : public engine::FileSummarizer {
   bool found_ = false;
 };
 
+// Whether one of the family's first keys has the form of a version, or else whether one has not.
+absl::StatusOr<bool> FindsKey(const engine::Reader& engine, engine::Cf cf, bool of_version,
+                              const engine::SummaryFilter* needs_file) {
+  constexpr int kMaxKeys = 1'000'000;
+  const auto it = engine.NewIterator(cf, {.lower = DataKey(""),
+                                          .upper = DataEndKey(""),
+                                          .fill_cache = false,
+                                          .needs_file = needs_file,
+                                          .keys_only = true});
+  it->SeekToFirst();
+  for (int i = 0; i < kMaxKeys && it->Valid(); ++i, it->Next()) {
+    if (IsEncodedKey(StripDataPrefix(it->key()), kTimestampBytes) == of_version) return true;
+  }
+  RETURN_IF_ERROR(it->status());
+  return false;
+}
+
 }  // namespace
 
 std::unique_ptr<engine::FileSummarizer> NewRawKeySummarizer() {
@@ -45,6 +62,20 @@ absl::StatusOr<std::optional<std::string>> FindRawKey(const RegionView& view, en
   }
   RETURN_IF_ERROR(it->status());
   return std::nullopt;
+}
+
+absl::Status SurveyKeyKinds(const engine::Reader& engine, SeenKeyKinds* seen) {
+  ASSIGN_OR_RETURN(const bool txn,
+                   FindsKey(engine, engine::Cf::kWrite, /*of_version=*/true, nullptr));
+  if (txn) seen->Note(protocol::kTxnKeys);
+  // A key that a skipped file deletes may show, but the cluster has held it.
+  const engine::SummaryFilter may_have_raw_keys = [](std::string_view summary) {
+    return summary != kNoRawKeys;
+  };
+  ASSIGN_OR_RETURN(const bool raw, FindsKey(engine, engine::Cf::kDefault, /*of_version=*/false,
+                                            &may_have_raw_keys));
+  if (raw) seen->Note(protocol::kRawKeys);
+  return absl::OkStatus();
 }
 
 }  // namespace tikv::server

@@ -1,10 +1,11 @@
-// Finds the raw keys that a backup of transactional data would leave out under API V1.
+// Finds raw keys among the data of transactions, under API V1.
 #pragma once
 
 #include <optional>
 
 #include "lib/engine/table_files.h"
 #include "server/port/region_view.h"
+#include "server/port/seen_key_kinds.h"
 #include "server/storage/mvcc/txn_key.h"
 
 namespace tikv::server {
@@ -17,5 +18,9 @@ std::unique_ptr<engine::FileSummarizer> NewRawKeySummarizer();
 // Skips the table files whose summaries rule one out.  Blocks on the disk.
 absl::StatusOr<std::optional<std::string>> FindRawKey(const RegionView& view, engine::Cf cf,
                                                       const KeySpan& span);
+
+// Notes the kinds of keys that the engine has.  It looks at a bounded number of keys, not counting
+// those of the files that it can skip.  Blocks on the disk.
+absl::Status SurveyKeyKinds(const engine::Reader& engine, SeenKeyKinds* seen);
 
 }  // namespace tikv::server

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
 #include "server/codec/write_view.h"
 #include "server/storage/gc/version_summary.h"
+#include "server/storage/raw/txn_values.h"
 
 namespace tikv::server {
 namespace {
@@ -221,10 +223,16 @@ absl::Status ScanRawData(const RegionView& view, const KeySpan& span,
     if (raw.lower >= raw.upper) return absl::OkStatus();
   }
   std::string buffer;
+  TxnValueFinder txn_values(&view);
   const auto it = view.NewIterator(options.cf, raw.lower, raw.upper, kUncached);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     std::optional<std::string_view> key = stored.UserKey(StripDataPrefix(it->key()), &buffer);
     if (!key) return DataLoss("region {} has a damaged raw key", view.region().id.value);
+    if (options.skip_txn_values && IsEncodedKey(*key, kTimestampBytes)) {
+      ASSIGN_OR_RETURN(const bool of_transaction, txn_values.IsTxnValue(*key));
+      if (of_transaction) continue;
+      if (options.seen != nullptr) options.seen->Note(protocol::kLookalikeKeys);
+    }
     if (converts) key = buffer.assign(kDefaultRawPrefix).append(*key);
     RETURN_IF_ERROR(out->BeginKey(*key));
     ASSIGN_OR_RETURN(const RawValue value, stored.Decode(it->value()));

@@ -3,6 +3,7 @@
 
 #include "server/backup/file_writer.h"
 #include "server/port/region_view.h"
+#include "server/port/seen_key_kinds.h"
 #include "server/storage/mvcc/key_error.h"
 #include "server/storage/mvcc/pushed_transactions.h"
 #include "server/storage/mvcc/txn_key.h"
@@ -19,9 +20,7 @@ absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& 
 struct TxnBackupOptions {
   uint64_t after_ts = 0;  // If 0, deletions are left out.
   uint64_t until_ts = 0;
-  // As the headers of protocol/backup.h.
-  bool all_versions = false;
-  bool refuse_raw_keys = false;
+  bool all_versions = false;  // As the header of protocol/backup.h.
 };
 // Skips the table files that have no such version, and raw keys (see raw_keys.h).  REQUIRES: there
 // is no blocking lock.
@@ -34,6 +33,8 @@ struct RawBackupOptions {
   ApiVersion stored = ApiVersion::kV1;
   ApiVersion wanted = ApiVersion::kV1;  // The same, or kV2.
   uint64_t now_seconds = 0;
+  bool skip_txn_values = false;  // Only under API V1.
+  SeenKeyKinds* seen = nullptr;  // With skip_txn_values, learns of lookalikes.  May be null.
 };
 // Keys that are converted to API V2 go into the default keyspace.
 inline constexpr std::string_view kDefaultRawPrefix{"r\0\0\0", 4};

@@ -180,6 +180,7 @@ void StorageConfig::Visit(config::Visitor& v, uint64_t machine_memory) {
   v.Field("engine", engine, kOnline);
   v.Field("api-version", api_version, {.min = 1, .max = 2});
   v.Field("enable-ttl", enable_ttl);
+  v.Field("key-kinds", key_kinds, {.one_of = {"both", "raw", "txn"}});
   v.Field("max-key-size", max_key_size, {.min = 1, .max = 8 << 20});
   v.Field("ttl-check-poll-interval", ttl_check_poll_interval, kOnline);
   v.Field("scheduler-concurrency", scheduler_concurrency, {.min = 1});
@@ -433,6 +434,10 @@ absl::Status NodeConfig::Validate() const {
   if (storage.data_dir.empty()) return InvalidArgument("storage.data-dir must not be empty");
   if (storage.api_version == 2 && !storage.enable_ttl) {
     return InvalidArgument("storage.api-version = 2 needs storage.enable-ttl = true");
+  }
+  if (api() == ApiVersion::kV1Ttl && storage.key_kinds == "txn") {
+    return InvalidArgument(
+        R"(storage.key-kinds = "txn" needs storage.enable-ttl = false, or storage.api-version = 2)");
   }
   if (pd.endpoints.empty())
     return InvalidArgument("pd.endpoints must list at least one PD address");

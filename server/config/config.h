@@ -93,6 +93,7 @@ struct StorageConfig {
   std::string engine = "raft-kv";
   uint32_t api_version = 1;
   bool enable_ttl = false;
+  std::string key_kinds = "both";
   uint64_t max_key_size = 8 << 10;
   Duration ttl_check_poll_interval = std::chrono::hours(12);
   uint64_t scheduler_concurrency = 2048;

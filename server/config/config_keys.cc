@@ -73,6 +73,9 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works("storage.enable-ttl",
             "allow raw values to have a TTL; required by API V2; cannot be changed after the first "
             "start"),
+      Works("storage.key-kinds",
+            "which keys may be written: both, raw or txn; keys of the other kind can still be "
+            "read, and raw ones deleted"),
       Works("storage.max-key-size",
             "maximum key size in bytes; longer keys are rejected with KeyTooLarge"),
       Works("storage.ttl-check-poll-interval",

@@ -124,6 +124,7 @@ void StoreReporter::Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions) 
     stats_due_ = deps_.clock->Now() + interval_.load();
   }
   *heartbeat.mutable_stats() = stats_;
+  AddKeyKinds(&heartbeat, key_kinds_.all());
   const uint64_t page = recovery_.AddReport(&heartbeat);
   deps_.pd->StoreHeartbeat(std::move(heartbeat),
                            [this, page, sent = deps_.clock->Now()](const auto& reply) {

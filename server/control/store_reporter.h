@@ -16,6 +16,7 @@
 #include "server/control/recovery_agent.h"
 #include "server/control/replication_mode.h"
 #include "server/pdclient/pd_client.h"
+#include "server/port/seen_key_kinds.h"
 #include "server/raftstore/store/raft_store.h"
 
 namespace tikv::server {
@@ -67,6 +68,8 @@ class StoreReporter {
   int cluster_format() const { return format_.usable(); }
   // See FormatTracker::OnPeer.
   void OnPeer(const metapb::Store& store) { format_.OnPeer(store); }
+  // Each report has them, and a new kind brings the next one forward.  From any thread.
+  SeenKeyKinds* key_kinds() { return &key_kinds_; }
 
  private:
   void Register();
@@ -99,6 +102,7 @@ class StoreReporter {
   FormatTracker format_{deps_.engine, deps_.strand,
                         std::bind_front(&PdClient::GetAllStores, deps_.pd),
                         std::bind_front(&StoreReporter::EnableFeatures, this)};
+  SeenKeyKinds key_kinds_{[this] { ReportNow(); }};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> leaving_{false};
   std::atomic<bool> connected_{false};

@@ -78,9 +78,12 @@ void BulkData::RegisterBackup(rpc::Server* server) {
       .storage = &*external_storage_,
       .clock = &process_.clock,
       .redaction = process_.config.security.redact_info_log,
-      .max_file_bytes = [this] {
-        return std::max<uint64_t>(process_.live_config.Get()->backup.sst_max_size.bytes, 64 << 10);
-      }};
+      .max_file_bytes =
+          [this] {
+            return std::max<uint64_t>(process_.live_config.Get()->backup.sst_max_size.bytes,
+                                      64 << 10);
+          },
+      .key_kinds = replication_.reporter->key_kinds()};
   RegisterBackupService(
       server, {.cluster = replication_.identity.cluster,
                .gate = &*apis_.gate,

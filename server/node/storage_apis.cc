@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/backup/raw_keys.h"
 #include "server/coprocessor/types/sql_mode.h"
 #include "server/metrics/store_metrics.h"
 
@@ -22,7 +23,7 @@ void ConfigureCoprocessor(const NodeConfig& config, copr::EndpointSettings* sett
 
 void StorageApis::Start() {
   health_feedback.emplace(replication.identity.store, &process.clock);
-  gate.emplace(replication.identity.cluster, replication.identity.api, &process.clock);
+  StartGate();
   StorageLimits limits;
   limits.max_key_bytes = process.config.storage.max_key_size;
   limits.max_result_bytes = RequestMemoryLimit(process.config);
@@ -40,6 +41,21 @@ void StorageApis::Start() {
     ConfigureCoprocessor(config, &coprocessor->settings());
     return absl::OkStatus();
   });
+}
+
+void StorageApis::StartGate() {
+  KeyKindPolicy kinds;
+  if (process.config.storage.key_kinds == "raw") kinds.refused = protocol::kTxnKeys;
+  if (process.config.storage.key_kinds == "txn") kinds.refused = protocol::kRawKeys;
+  if (replication.identity.api == ApiVersion::kV1) {
+    kinds.seen = replication.reporter->key_kinds();
+    threads.compactions.Post([this, seen = kinds.seen] {
+      if (const absl::Status s = SurveyKeyKinds(*engines.kv, seen); !s.ok()) {
+        LOG_WARN(process.log, "cannot find out which kinds of keys this store has", {"error", s});
+      }
+    });
+  }
+  gate.emplace(replication.identity.cluster, replication.identity.api, &process.clock, kinds);
 }
 
 void StorageApis::StartTransactions() {

@@ -35,6 +35,7 @@ struct StorageApis {
   std::optional<copr::Endpoint> coprocessor;
 
  private:
+  void StartGate();
   void StartTransactions();
 };
 

@@ -4,10 +4,12 @@
 
 #include <atomic>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "protocol/backup.h"
+#include "server/codec/timestamp.h"
 #include "server/service/bulk_metrics.h"
 
 namespace tikv::server {
@@ -112,9 +114,13 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
  private:
   absl::Status Start(const backup::BackupRequest& request) {
     const rpc::CallContext call = out_.context();
-    const TxnBackupOptions options{
-        .all_versions = call.Find(protocol::kAllVersionsHeader).has_value(),
-        .refuse_raw_keys = call.Find(protocol::kRefuseRawKeysHeader).has_value()};
+    const auto refusal = call.Find(protocol::kRefuseRawKeysHeader);
+    const auto skip = call.Find(protocol::kSkipTxnValuesHeader);
+    const BackupFlags options{.all_versions = call.Find(protocol::kAllVersionsHeader).has_value(),
+                              .refuse_raw_keys = refusal.has_value(),
+                              .allow_default_family = refusal == protocol::kOtherFamilies,
+                              .skip_txn_values = skip.has_value(),
+                              .find_lookalikes = skip == protocol::kFindLookalikes};
     ASSIGN_OR_RETURN(
         auto job, BackupJob::Create(&state_->jobs, request, options, state_->CancelCheckOf(call)));
     const auto stream =
@@ -128,6 +134,18 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
   bool started_ = false;
 };
 
+// BR sends is_raw_kv with the files of transactions too.  Their long values come with a write file.
+StorageError AdmitDownload(const RequestGate& gate, const import_sstpb::DownloadRequest& request,
+                           std::string_view first_key) {
+  if (!request.is_raw_kv() || request.sst().cf_name() == "write") {
+    return gate.AdmitKind(protocol::kTxnKeys);
+  }
+  const bool raw = gate.storage_version() == ApiVersion::kV2
+                       ? first_key.starts_with('r')
+                       : !IsEncodedKey(first_key, kTimestampBytes);
+  return raw ? gate.AdmitKind(protocol::kRawKeys) : StorageError();
+}
+
 void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest& request,
                    const rpc::CallContext& call,
                    rpc::Responder<import_sstpb::DownloadResponse> responder) {
@@ -140,8 +158,12 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
   const MonotonicTime arrived = state->jobs.clock->Now();
   const bool posted = state->download_pool->TryPost([=] {
     const MonotonicTime begin = state->jobs.clock->Now();
-    const auto staged =
+    auto staged =
         state->downloader->Download(request, *sha256, newest_only, state->CancelCheckOf(call));
+    if (staged.ok() && !staged->is_empty()) {
+      const StorageError refused = AdmitDownload(*state->gate, request, staged->range().start());
+      if (refused) staged = FailedPrecondition("{}", refused.text());
+    }
     import_sstpb::DownloadResponse response = staged.value_or(import_sstpb::DownloadResponse());
     if (staged.ok()) {
       state->import_metrics.OnDownloaded(response.length(), begin - arrived,

@@ -92,6 +92,10 @@ void RunCommand(const BatchDependencies& deps, Request&& request, CallTrace* cal
     deps.txn->Run(std::forward<Request>(request), trace, std::move(done));
   } else if constexpr (std::is_same_v<std::remove_cvref_t<Request>, coprocessor::Request>) {
     RunCoprocessor(deps, request, trace, std::move(done));
+  } else if constexpr (std::is_same_v<std::remove_cvref_t<Request>, kvrpcpb::RawScanRequest>) {
+    call->scan_only.empty()
+        ? deps.raw->Run(request, trace, std::move(done))
+        : deps.raw->ScanWithin(request, call->scan_only, trace, std::move(done));
   } else {
     deps.raw->Run(request, trace, std::move(done));
   }

@@ -21,6 +21,7 @@
 #include "lib/log/logger.h"
 #include "server/port/request_header.h"
 #include "server/service/method.h"
+#include "server/tenants/request_scope.h"
 #include "server/tenants/throttle.h"
 
 namespace tikv::server {
@@ -59,7 +60,8 @@ struct CallTrace {
   Duration throttled{0};            // For how long a quota held the reply back.
   std::shared_ptr<Throttle> payer;  // Null unless a tenant is charged for it.
   Charge charge;
-  absl::Status refusal;  // Of the tenant gate, for unary calls whose reply has no place for it.
+  absl::Status refusal;   // Of the tenant gate, for unary calls whose reply has no place for it.
+  PlainRanges scan_only;  // As TenantVerdict::only.
 
  private:
   template <class Request>

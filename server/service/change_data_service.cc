@@ -78,7 +78,8 @@ class FeedHandler final : public rpc::TypedStreamHandler<ChangeDataRequest> {
     const TenantVerdict verdict =
         gate->Check({.action = "event_feed",
                      .region = {request.region_id(), request.region_epoch().version()},
-                     .raw = ExtensionOf<replicapb::SubscriptionFields>(request).live_raw()});
+                     .raw = ExtensionOf<replicapb::SubscriptionFields>(request).live_raw(),
+                     .raw_ranges = {{request.start_key(), request.end_key()}}});
     if (!verdict.refusal.ok())
       stream_.Finish(absl::PermissionDeniedError(verdict.refusal.message()));
     if (verdict.stale) stream_.SendFramed(rpc::SerializeFramed(StaleRegionEvent(request)));

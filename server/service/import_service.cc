@@ -99,6 +99,8 @@ class ImportUpload {
     api_.set_api_version(meta.api_version());
     RETURN_IF_ERROR(ImportRefusal(raw_ ? deps_->gate->CheckRaw(method(), api_)
                                        : deps_->gate->CheckTxn(method(), api_, {})));
+    RETURN_IF_ERROR(
+        ImportRefusal(deps_->gate->AdmitKind(raw_ ? protocol::kRawKeys : protocol::kTxnKeys)));
     ASSIGN_OR_RETURN(writer_, deps_->importer->NewWriter(meta));
     return absl::OkStatus();
   }
@@ -114,6 +116,7 @@ class ImportUpload {
   absl::Status AddBatch(const sst::RawWriteBatch& batch) {
     for (const sst::Pair& pair : batch.pairs()) {
       RETURN_IF_ERROR(ImportRefusal(deps_->gate->CheckRawKey(method(), pair.key())));
+      RETURN_IF_ERROR(ImportRefusal(deps_->gate->AdmitRawKey(pair.key())));
     }
     return writer_->Add(batch, deps_->clock->Wall());
   }

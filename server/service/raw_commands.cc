@@ -1,5 +1,6 @@
 #include "server/service/raw_commands.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -149,6 +150,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* 
 void RawCommands::Run(const kvrpcpb::RawPutRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawPutResponse> done) {
   StorageError error = CheckRequest(*gate_, "RawPut", request);
+  if (!error) error = gate_->AdmitRawKey(request.key());
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Put(gate_->Header(request.context(), trace), request.cf(),
                 {{request.key(), request.value(), request.ttl()}}, request.for_cas(),
@@ -163,6 +165,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* 
   if (!error) error = TtlsOf(request, &pairs);
   for (const RawPair& pair : pairs) {
     if (!error) error = gate_->CheckRawKey(kName, pair.key);
+    if (!error) error = gate_->AdmitRawKey(pair.key);
   }
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Put(gate_->Header(request.context(), trace), request.cf(), pairs, request.for_cas(),
@@ -203,6 +206,20 @@ void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trac
                  AnswerPairs(std::move(done)));
 }
 
+void RawCommands::ScanWithin(const kvrpcpb::RawScanRequest& request, const PlainRanges& parts,
+                             RequestTrace* trace, Callback<RawPairsResponse> done) {
+  StorageError error = CheckRequest(*gate_, "RawScan", request);
+  if (error) return Fail(std::move(error), std::move(done));
+  std::vector<RawRange> ranges;
+  for (const auto& [lower, upper] : parts) {
+    ranges.push_back(request.reverse() ? RawRange{upper, lower} : RawRange{lower, upper});
+  }
+  if (request.reverse()) std::ranges::reverse(ranges);
+  storage_->ScanParts(gate_->Header(request.context(), trace), request.cf(), std::move(ranges),
+                      {request.limit(), request.key_only(), request.reverse()},
+                      AnswerPairs(std::move(done)));
+}
+
 void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
                       Callback<RawPairsResponse> done) {
   StorageError error = CheckRequest(*gate_, "RawBatchScan", request);
@@ -215,6 +232,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace*
 void RawCommands::Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawCASResponse> done) {
   StorageError error = CheckRequest(*gate_, "RawCompareAndSwap", request);
+  if (!error && !request.delete_()) error = gate_->AdmitRawKey(request.key());
   if (error) return Fail(std::move(error), std::move(done));
   RawSwap swap{request.key(),
                request.value(),

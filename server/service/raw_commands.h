@@ -7,6 +7,7 @@
 #include "server/service/request_gate.h"
 #include "server/storage/raw/raw_storage.h"
 #include "server/storage/scheduler/pairs_response.h"
+#include "server/tenants/request_scope.h"
 
 namespace tikv::server {
 
@@ -43,6 +44,9 @@ class RawCommands {
            Callback<kvrpcpb::RawChecksumResponse> done);
   void Run(const kvrpcpb::RawCoprocessorRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawCoprocessorResponse> done);
+  // The scan, but only of these parts of its range.
+  void ScanWithin(const kvrpcpb::RawScanRequest& request, const PlainRanges& parts,
+                  RequestTrace* trace, Callback<RawPairsResponse> done);
 
  private:
   const RequestGate* const gate_;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/status.h"
+#include "server/codec/timestamp.h"
 
 namespace tikv::server {
 namespace {
@@ -99,6 +101,18 @@ StorageError RequestGate::CheckTxnRange(std::string_view command, std::string_vi
       start >= kRawEnd || (!end.empty() && end <= std::string_view(&kRawPrefix, 1));
   if (storage_ == ApiVersion::kV1 || (storage_ == ApiVersion::kV2 && beside_raw)) return {};
   return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), start);
+}
+
+StorageError RequestGate::AdmitKind(protocol::KeyKind kind) const {
+  if ((kinds_.refused & kind) != 0) return StorageError::KeyKindRefused(kind == protocol::kRawKeys);
+  if (kinds_.seen != nullptr) kinds_.seen->Note(kind);
+  return {};
+}
+
+StorageError RequestGate::AdmitRawKey(std::string_view key) const {
+  StorageError error = AdmitKind(protocol::kRawKeys);
+  if (!error && IsEncodedKey(key, kTimestampBytes)) return AdmitKind(protocol::kLookalikeKeys);
+  return error;
 }
 
 RequestHeader RequestGate::Header(const kvrpcpb::Context& context, RequestTrace* trace) const {

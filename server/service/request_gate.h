@@ -4,6 +4,7 @@
 
 #include <absl/status/status.h>
 
+#include <cstdint>
 #include <span>
 #include <string_view>
 
@@ -11,16 +12,23 @@
 #include "lib/env/clock.h"
 #include "proto/kvrpcpb.pb.h"
 #include "server/port/request_header.h"
+#include "server/port/seen_key_kinds.h"
 #include "server/storage/raw/raw_codec.h"
 #include "server/storage/scheduler/storage_error.h"
 
 namespace tikv::server {
 
-// Stateless; thread-safe.  `clock` must outlive it.
+// What a store does about the kinds of keys that are written.
+struct KeyKindPolicy {
+  uint32_t refused = 0;          // Bits of protocol::KeyKind.
+  SeenKeyKinds* seen = nullptr;  // Null: they are not noted.
+};
+
+// Thread-safe.  `clock` and `kinds.seen` must outlive it.
 class RequestGate {
  public:
-  RequestGate(ClusterId cluster, ApiVersion storage, Clock* clock)
-      : cluster_(cluster), storage_(storage), clock_(clock) {}
+  RequestGate(ClusterId cluster, ApiVersion storage, Clock* clock, KeyKindPolicy kinds = {})
+      : cluster_(cluster), storage_(storage), clock_(clock), kinds_(kinds) {}
 
   // InvalidArgument for another cluster's request; it fails the call (and a batch's whole stream),
   // because nothing on this connection can be right.  0 is not checked.  The text must never hold
@@ -41,6 +49,10 @@ class RequestGate {
   StorageError CheckTxnRange(std::string_view command, std::string_view start,
                              std::string_view end) const;
 
+  // For requests that add keys.  These refuse the kind, or else note it.
+  StorageError AdmitKind(protocol::KeyKind kind) const;
+  StorageError AdmitRawKey(std::string_view key) const;
+
   // `trace` as in RequestHeader.
   RequestHeader Header(const kvrpcpb::Context& context, RequestTrace* trace = nullptr) const;
 
@@ -50,6 +62,7 @@ class RequestGate {
   const ClusterId cluster_;
   const ApiVersion storage_;
   Clock* const clock_;
+  const KeyKindPolicy kinds_;
 };
 
 }  // namespace tikv::server

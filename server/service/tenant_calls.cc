@@ -18,6 +18,7 @@ TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* 
   }
   TenantVerdict verdict = gate->Check(*scope);
   call->refusal = verdict.refusal;
+  call->scan_only = verdict.only;
   if (scope->may_commit && !call->refusal.ok() && !absl::IsPermissionDenied(call->refusal)) {
     call->stages.refusal_unless_repeated = Message(call->refusal);
     verdict = {};

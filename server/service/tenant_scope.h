@@ -88,6 +88,21 @@ void AddRange(const Request& request, RequestScope* scope) {
 }
 
 template <class Request>
+void AddRawRanges(const Request& request, RequestScope* scope) {
+  const auto add = [scope](const auto& range) {
+    std::string_view lower = range.start_key(), upper = range.end_key();
+    if (scope->reverse) lower.swap(upper);
+    scope->raw_ranges.emplace_back(lower, upper);
+  };
+  if constexpr (kIsOneOf<Request, kvrpcpb::RawScanRequest, kvrpcpb::RawDeleteRangeRequest>) {
+    add(request);
+  } else if constexpr (kIsOneOf<Request, kvrpcpb::RawBatchScanRequest,
+                                kvrpcpb::RawChecksumRequest>) {
+    for (const kvrpcpb::KeyRange& range : request.ranges()) add(range);
+  }
+}
+
+template <class Request>
 void AddEffects(const Request& request, RequestScope* scope) {
   using namespace kvrpcpb;  // NOLINT: a table of message names.
   if constexpr (kSettlesLocks<Request> || kIsOneOf<Request, ScanLockRequest>) {
@@ -117,6 +132,8 @@ void AddEffects(const Request& request, RequestScope* scope) {
   } else if constexpr (kIsOneOf<Request, SplitRegionRequest>) {
     scope->raw = request.is_raw_kv();
     scope->split_keys = std::max(1, request.split_keys_size());
+    if (scope->raw) scope->keys.assign(request.split_keys().begin(), request.split_keys().end());
+    if (scope->raw && scope->keys.empty()) scope->keys.push_back(request.split_key());
     scope->adds = true;
   } else if constexpr (kIsOneOf<Request, PrepareFlashbackToVersionRequest,
                                 FlashbackToVersionRequest>) {
@@ -138,6 +155,7 @@ RequestScope ScopeOf(Method method, const Request& request) {
   }
   AddKeys(request, &scope);
   AddRange(request, &scope);
+  AddRawRanges(request, &scope);
   AddEffects(request, &scope);
   return scope;
 }

@@ -33,6 +33,9 @@ class TxnCommands {
       if (changes_ != nullptr) return DeleteRange(request, trace, std::move(done));
     }
     auto command = NewCommand(std::forward<Source>(request), std::move(done));
+    if constexpr (kAddsKeys<Request>) {
+      if (StorageError e = gate_->AdmitKind(protocol::kTxnKeys)) return command->Fail(std::move(e));
+    }
     const kvrpcpb::Context& context = command->context();
     Start(Request::descriptor()->name(), context, trace, std::move(command),
           kResolvesLocks<Request>);
@@ -43,6 +46,11 @@ class TxnCommands {
   LockWaits& waits() { return storage_->waits(); }
 
  private:
+  template <class Request>
+  static constexpr bool kAddsKeys = std::is_same_v<Request, kvrpcpb::PrewriteRequest> ||
+                                    std::is_same_v<Request, kvrpcpb::FlushRequest> ||
+                                    std::is_same_v<Request, kvrpcpb::PessimisticLockRequest>;
+
   // These pass restore fences: GC and backups need them, as do transactions outside the fence whose
   // primary key is inside.
   template <class Request>

@@ -6,7 +6,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace tikv::server {
@@ -18,6 +20,9 @@ struct RegionVersion {
 
   bool operator==(const RegionVersion&) const = default;
 };
+
+// Each is [first, second), where "" is no bound.
+using PlainRanges = std::vector<std::pair<std::string, std::string>>;
 
 // What a closed keyspace does with a request.
 enum class WhenClosed : uint8_t {
@@ -46,6 +51,8 @@ struct RequestScope {
   std::string_view lower_bound;                   // Of its first range.
   std::optional<std::string_view> deletes_up_to;  // The end of a range deletion.
   std::optional<std::string_view> scans_from;     // Of a scan of values, in its direction.
+  // All that a raw request reads or deletes, as PlainRanges.
+  absl::InlinedVector<std::pair<std::string_view, std::string_view>, 1> raw_ranges;
   bool reverse = false;
   bool adds = false;
   // Of a transaction's mutations.

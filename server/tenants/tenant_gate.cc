@@ -1,13 +1,29 @@
 #include "server/tenants/tenant_gate.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
+#include "lib/base/range_set.h"
 #include "lib/base/status.h"
 
 namespace tikv::server {
+namespace {
+
+constexpr char kScanLeavesGrant[] =
+    "the scan reaches outside the grant: bound it, or ask for open scans";
+
+RangeSet RawKeysOf(const protocol::Rights& rights, const metapb::Region& region) {
+  RangeSet granted;
+  for (const protocol::GrantedRange& range : rights.ranges()) {
+    if (range.raw) granted.Add({range.start, range.end});
+  }
+  return granted.Intersection(RangeSet(RangeSet::Range{region.start_key(), region.end_key()}));
+}
+
+}  // namespace
 
 TenantGate::TenantGate(const TenantDependencies* deps, access::Caller caller)
     : deps_(*deps), caller_(std::move(caller)) {
@@ -42,15 +58,17 @@ TenantVerdict TenantGate::CheckRights(const RequestScope& scope) {
   for (const RegionVersion& region : scope.more_regions) {
     if (TenantVerdict v = CheckRegion(scope, region); range_ == nullptr || !v.allowed()) return v;
   }
-  if (TenantVerdict v = CheckRegion(scope, scope.region); range_ == nullptr || !v.allowed()) {
-    return v;
-  }
+  TenantVerdict verdict = CheckRegion(scope, scope.region);
+  if (shared_ != nullptr) return CheckInSharedRegion(scope);
+  if (range_ == nullptr || !verdict.allowed()) return verdict;
   return CheckKeys(scope);
 }
 
 TenantVerdict TenantGate::CheckRegion(const RequestScope& scope, RegionVersion wanted) {
+  if (shared_ != nullptr && scope.raw && region_ == wanted) return {};
   if (range_ == nullptr || region_ != wanted) {
     range_ = nullptr;
+    shared_ = nullptr;
     const std::shared_ptr<const metapb::Region> region = deps_.find_region(RegionId(wanted.id));
     // The raftstore must not be left to say so: it may reach that version in the meantime.
     if (region == nullptr || region->region_epoch().version() != wanted.version) {
@@ -63,6 +81,11 @@ TenantVerdict TenantGate::CheckRegion(const RequestScope& scope, RegionVersion w
     }
     region_ = wanted;
     range_ = caller_.rights->RangeAround(region->start_key(), region->end_key());
+    if (range_ == nullptr && scope.raw && !deps_.api_v2 &&
+        !RawKeysOf(*caller_.rights, *region).empty()) {
+      shared_ = region;
+      return {};
+    }
     if (range_ == nullptr) return OutsideGrant(scope, *region);
   }
   if (range_->raw == scope.raw) return {.refusal = CheckKeyspace(scope, range_->prefix)};
@@ -84,7 +107,42 @@ TenantVerdict TenantGate::OutsideGrant(const RequestScope& scope,
     if (caller_.enforced()) return {.empty = true};
     return Deny(scope, "an open scan would find nothing outside the grant");
   }
-  return Deny(scope, "the scan reaches outside the grant: bound it, or ask for open scans");
+  return Deny(scope, kScanLeavesGrant);
+}
+
+TenantVerdict TenantGate::CheckInSharedRegion(const RequestScope& scope) const {
+  for (const std::string_view key : scope.keys) {
+    if (!caller_.rights->HasKey(key, /*raw=*/true))
+      return Deny(scope, "a key is outside the grant");
+  }
+  if (scope.raw_ranges.empty()) return {};
+  RangeSet asked;
+  for (const auto& [lower, upper] : scope.raw_ranges) {
+    asked.Add({std::string(lower), std::string(upper)});
+  }
+  asked = asked.Intersection(RangeSet(RangeSet::Range{shared_->start_key(), shared_->end_key()}));
+  const RangeSet granted = RawKeysOf(*caller_.rights, *shared_);
+  if (asked.Without(granted).empty()) return {};
+  if (!scope.scans_from) return Deny(scope, "the range reaches outside the grant");
+
+  const std::string_view from = *scope.scans_from;
+  const bool starts_inside = std::ranges::any_of(granted.ranges(), [&](const auto& range) {
+    const auto& [start, end] = range;
+    if (!scope.reverse) return start <= from && (end.empty() || from < end);
+    return from == end || (start < from && (end.empty() || from < end));
+  });
+  const std::string& near = scope.reverse ? shared_->end_key() : shared_->start_key();
+  if (!starts_inside && from != near) return Deny(scope, "the keys are outside the grant");
+  // A client that has not got enough here goes on to the next region, and is refused there.
+  const std::string& far = scope.reverse ? shared_->start_key() : shared_->end_key();
+  const auto [lower, upper] = scope.raw_ranges.front();
+  const bool goes_on = !far.empty() && (scope.reverse ? lower < far : upper.empty() || far < upper);
+  if (!(starts_inside && goes_on) && !caller_.rights->grant().open_scans()) {
+    return Deny(scope, kScanLeavesGrant);
+  }
+  if (!caller_.enforced()) return Deny(scope, "a scan would find nothing outside the grant");
+  const RangeSet allowed = asked.Intersection(granted);
+  return {.empty = allowed.empty(), .only = {allowed.ranges().begin(), allowed.ranges().end()}};
 }
 
 // Others follow a lock's primary and secondaries, and latches are taken before the region is asked.

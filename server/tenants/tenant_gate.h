@@ -37,14 +37,16 @@ struct TenantVerdict {
   absl::Status refusal;  // Final.
   RegionError stale;     // The client must look the region up again.
   bool empty = false;    // An open scan that finds nothing here, or WhenReadOnly::kSkip.
+  PlainRanges only;      // A raw scan is allowed, but of these parts alone.  They ascend.
 
   bool allowed() const { return refusal.ok() && !stale && !empty; }
 };
 
 // Judges one caller's requests by the rights and limits as of its construction.  A tenant's
 // request must name a region within one granted range; the raftstore then keeps it inside that
-// region.  It holds only its caller's part of the tables, so an idle stream can keep it.  Not
-// thread-safe.
+// region.  Under API V1, regions cannot always end at a raw prefix (lib/base/boundaries.h), so a
+// raw request to a region that has other keys too is judged by its keys and ranges.  The gate holds
+// only its caller's part of the tables, so an idle stream can keep it.  Not thread-safe.
 class TenantGate {
  public:
   TenantGate(const TenantDependencies* deps, access::Caller caller);
@@ -63,9 +65,10 @@ class TenantGate {
 
  private:
   TenantVerdict CheckRights(const RequestScope& scope);
-  // Sets `range_`, or else leaves it null.
+  // Sets `range_` or `shared_`, or else leaves both null.
   TenantVerdict CheckRegion(const RequestScope& scope, RegionVersion wanted);
   TenantVerdict OutsideGrant(const RequestScope& scope, const metapb::Region& region) const;
+  TenantVerdict CheckInSharedRegion(const RequestScope& scope) const;
   TenantVerdict CheckKeys(const RequestScope& scope) const;
   absl::Status CheckKeyspace(const RequestScope& scope, std::string_view key) const;
   absl::Status CheckQuota(const RequestScope& scope) const;
@@ -80,6 +83,7 @@ class TenantGate {
   // The last region that was checked, and the granted range that holds it, if any.
   RegionVersion region_;
   const protocol::GrantedRange* range_ = nullptr;
+  std::shared_ptr<const metapb::Region> shared_;  // Or the region, if raw prefixes cover a part.
 };
 
 }  // namespace tikv::server

@@ -85,6 +85,28 @@ TEST_F(TenantGateTest, AReadOnlyGrantSkipsOnlyWhatItEnforces) {
   EXPECT_TRUE(Check(write, "reader").allowed() && Check(resolve, "reader").allowed());
 }
 
+TEST_F(TenantGateTest, RawPrefixesInASharedRegionAreJudgedByKeys) {
+  deps_.api_v2 = false;
+  Use("table {grants {name: 'raw' raw_prefixes: ['b1', 'b3']}}");
+  const auto check = [&](RequestScope scope) {
+    scope.region = kForeign;
+    scope.raw = true;
+    return Check(scope, "raw");
+  };
+  EXPECT_TRUE(check({.keys = {"b1", "b3x"}}).allowed());
+  EXPECT_FALSE(check({.keys = {"b1", "b2"}}).allowed());
+  EXPECT_TRUE(check({.raw_ranges = {{"b1", "b2"}, {"b3a", "b3b"}}}).allowed());
+  EXPECT_FALSE(check({.raw_ranges = {{"b1", "b4"}}}).allowed());
+  EXPECT_FALSE(check({.raw_ranges = {{"b3", ""}}}).allowed());
+  EXPECT_EQ(check({.scans_from = "b1x", .raw_ranges = {{"b1x", ""}}}).only,
+            (PlainRanges{{"b1x", "b2"}, {"b3", "b4"}}));
+  EXPECT_EQ(check({.scans_from = "b2", .raw_ranges = {{"", "b2"}}, .reverse = true}).only,
+            (PlainRanges{{"b1", "b2"}}));
+  EXPECT_FALSE(check({.scans_from = "b2", .raw_ranges = {{"b2", ""}}}).refusal.ok());
+  EXPECT_FALSE(check({.scans_from = "b1", .raw_ranges = {{"b1", "b3"}}}).refusal.ok());
+  EXPECT_FALSE(Check({.region = kForeign, .keys = {"b1"}}, "raw").allowed());
+}
+
 TEST_F(TenantGateTest, AQuotaLeavesRoomToDelete) {
   const RequestScope large_put{.region = kOwn, .adds = true, .put_bytes = 20'000};
   RequestScope mixed = large_put;

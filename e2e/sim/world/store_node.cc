@@ -290,7 +290,7 @@ absl::Status StoreNode::Process::Serve() {
   RETURN_IF_ERROR(regions->Start(reporter->initial_commit_rule()));
 
   health.emplace(id, clock);
-  gate.emplace(pd->cluster_id(), kApi, clock);
+  gate.emplace(pd->cluster_id(), kApi, clock, server::KeyKindPolicy{.seen = reporter->key_kinds()});
   reads.emplace(regions.get(), read_pool.get(), clock);
   transactions.emplace(server::TransactionsDependencies{
       regions.get(), &*reads, &*gate, &*pd, &streams, clock, completions.get(), &registry, log, id,

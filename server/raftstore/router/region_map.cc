@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/check.h"
 
 namespace tikv::server {
@@ -109,6 +110,8 @@ std::vector<metapb::Region> RegionMap::Around(const metapb::Region& region, uint
   while (around.size() <= missed && it != ranges_.begin()) {
     --it;
     if ((*it)->end_key() != around.back().start_key()) break;
+    // A transactional client would fail on the whole error.
+    if (IsDecodable(region.start_key()) && !IsDecodable((*it)->start_key())) break;
     around.push_back(**it);
   }
   return around;

@@ -48,6 +48,8 @@ bool SplitChecker::HasChanged(const Replica& replica) const {
   const Replica::Size& size = replica.size;
   const Applier& applier = replica.peer->applier();
   const auto exceeds = [](uint64_t written, uint64_t known, uint64_t full) {
+    // So large a region could not be split, and each look reads all of it.
+    if (known / 8 > full) return written > known / 8;
     return written > std::clamp(known / 8, full / 128, full / 16);
   };
   const uint64_t written = applier.written_bytes() - size.written_bytes;

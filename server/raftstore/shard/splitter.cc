@@ -1,10 +1,14 @@
 #include "server/raftstore/shard/splitter.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "proto/extension_fields.h"
+#include "protocol/key_kinds.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/pipeline/records.h"
 
@@ -38,6 +42,21 @@ RegionError CheckIdsAreNew(const engine::Reader& engine, const std::vector<pdpb:
         fmt::format("cannot split: PD gave out region id {} a second time", id.new_region_id()));
   }
   return {};
+}
+
+// `keys` are sorted and inside the region, and so is the result.
+std::vector<std::string> DecodableSplitKeys(const metapb::Region& region,
+                                            const std::vector<std::string>& keys) {
+  const std::string &start = region.start_key(), &end = region.end_key();
+  // No transactional key leads to this region.  PD leaves such regions if they are many and large.
+  if (!InRange(DecodableAfter(start), start, end)) return keys;
+  std::set<std::string> rounded;
+  for (const std::string& key : keys) {
+    std::string near = DecodableBefore(key);
+    if (near <= start) near = DecodableAfter(key);
+    if (InRange(near, start, end)) rounded.insert(std::move(near));
+  }
+  return {rounded.begin(), rounded.end()};
 }
 
 }  // namespace
@@ -91,7 +110,21 @@ void Splitter::OnIds(uint64_t token, absl::StatusOr<std::vector<pdpb::SplitID>> 
     return std::move(split.done)({std::move(error), {}});
   }
   split.ids = *std::move(ids);
+  if (!split.ids.empty() && (KeyKindsIn(split.ids.front()) & protocol::kTxnKeys) != 0) {
+    if (RegionError error = RoundKeys(&split)) return std::move(split.done)({std::move(error), {}});
+  }
   ProposeOrDefer(std::move(split));
+}
+
+RegionError Splitter::RoundKeys(Pending* split) const {
+  if (RegionError error = Check(split->header, &split->keys)) return error;
+  split->keys =
+      DecodableSplitKeys(replicas_.Find(split->header.region)->peer->region(), split->keys);
+  split->ids.resize(std::min(split->ids.size(), split->keys.size()));
+  if (!split->keys.empty()) return {};
+  return RegionError::FromMessage(
+      "no valid key found for split: in a cluster with transactional data, raw keys with the same "
+      "first 8 bytes stay in one region");
 }
 
 void Splitter::Tick() {

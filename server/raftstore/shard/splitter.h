@@ -14,7 +14,8 @@
 namespace tikv::server {
 
 // A split gets its ids from PD, waits for the HandoverCheck, and is proposed if the region is still
-// the same.
+// the same.  Every split passes here, so this is where keys are rounded if PD's answer says that
+// the cluster has transactional data (lib/base/boundaries.h).
 class Splitter {
  public:
   Splitter(ShardContext* context, ReplicaSet* replicas, Hibernation* hibernation)
@@ -35,6 +36,7 @@ class Splitter {
   };
   RegionError Check(const RequestHeader& header, std::vector<std::string>* keys) const;
   void OnIds(uint64_t token, absl::StatusOr<std::vector<pdpb::SplitID>> ids);
+  RegionError RoundKeys(Pending* split) const;
   void ProposeOrDefer(Pending split);
   RegionError Propose(Pending* split);
 
