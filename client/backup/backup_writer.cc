@@ -150,7 +150,8 @@ Collection BackupWriter::PlanCollection(const std::string& part, const RangeSet&
   if (backup_.incremental() && backup_.exact)
     collection.headers.emplace_back(protocol::kAllVersionsHeader, "1");
   if (backup_.only.empty() && cluster_.has_extensions())
-    collection.headers.emplace_back(protocol::kRefuseRawKeysHeader, "1");
+    collection.headers.emplace_back(protocol::kRefuseRawKeysHeader,
+                                    cluster_.separates_kinds() ? protocol::kOtherFamilies : "1");
   return collection;
 }
 

@@ -83,6 +83,7 @@ absl::Status ClusterLink::LearnVersions() {
     ASSIGN_OR_RETURN(const nlohmann::json format, ReadIfServed("/pd/api/v1/cluster/format"));
     is_current_ = MemberOf(format, "usable") > kLegacyFormat;
     patrols_locks_ = MemberOf(format, "usable") >= kLockCareFormat;
+    records_kinds_ = MemberOf(format, "usable") >= kKeyKindsFormat;
   }
   absl::Status failure = FailedPrecondition("the cluster has no stores");
   for (const metapb::Store& store : stores) {
@@ -102,6 +103,16 @@ absl::StatusOr<kvrpcpb::APIVersion> ClusterLink::AskApiVersion(const metapb::Sto
                        *ChannelTo(store.address()), "/debugpb.Debug/GetStoreInfo",
                        debugpb::GetStoreInfoRequest(), {.timeout = options_.timeout()}));
   return info.api_version();
+}
+
+absl::StatusOr<uint32_t> ClusterLink::KeyKinds() {
+  uint32_t kinds = 0;
+  if (!separates_kinds()) return kinds;
+  ASSIGN_OR_RETURN(const nlohmann::json recorded, ReadIfServed(protocol::kKeyKindsPath));
+  for (const auto& [kind, name] : protocol::kKeyKindNames) {
+    if (MemberOf(recorded, std::string(name).c_str()) == true) kinds |= kind;
+  }
+  return kinds;
 }
 
 bool ClusterLink::IsAlive(const metapb::Store& store) { return AskApiVersion(store).ok(); }

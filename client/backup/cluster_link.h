@@ -15,6 +15,7 @@
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
 #include "lib/pdchannel/pd_channel.h"
+#include "protocol/key_kinds.h"
 
 namespace tikv::client {
 
@@ -44,6 +45,10 @@ class ClusterLink {
   bool has_extensions() const { return has_extensions_; }
   // Whether all servers have fences and record range changes, which came with 0.2.0.
   bool is_current() const { return has_extensions_ && is_current_; }
+  // Whether PD records the kinds of keys and the stores tell them apart: under API V1, since 0.3.0.
+  bool separates_kinds() const { return has_extensions_ && api_ == kvrpcpb::V1 && records_kinds_; }
+  // Bits of protocol::KeyKind; 0 unless it separates_kinds().
+  absl::StatusOr<uint32_t> KeyKinds();
   // From now on, treats the cluster as upstream TiKV.
   void AvoidExtensions() { has_extensions_ = false; }
   Duration patience() const { return patience_; }
@@ -134,6 +139,7 @@ class ClusterLink {
   bool has_extensions_ = false;
   bool is_current_ = false;
   bool patrols_locks_ = false;
+  bool records_kinds_ = false;
   std::atomic<bool> lacks_global_barriers_{false};
   std::unique_ptr<RawClient> raw_;
   std::shared_ptr<TxnRuntime> runtime_;  // Without a keyspace.

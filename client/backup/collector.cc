@@ -72,6 +72,7 @@ class Collector {
   }
 
   absl::Status Run() {
+    RETURN_IF_ERROR(SkipTxnValues());
     while (!missing_.empty()) {
       if (cluster_.clock().Now() - last_progress_ > cluster_.patience()) {
         return Unavailable("gave up on {} key ranges that no store has served: {}",
@@ -92,6 +93,17 @@ class Collector {
   }
 
  private:
+  absl::Status SkipTxnValues() {
+    if (!request_.is_raw_kv() || request_.cf() != "default" || !cluster_.separates_kinds())
+      return absl::OkStatus();
+    ASSIGN_OR_RETURN(const uint32_t kinds, cluster_.KeyKinds());
+    const bool thorough = collection_.find_lookalikes || (kinds & protocol::kLookalikeKeys) != 0 ||
+                          (kinds & protocol::kTxnKeys) == 0;
+    headers_.emplace_back(protocol::kSkipTxnValuesHeader,
+                          thorough ? protocol::kFindLookalikes : "1");
+    return absl::OkStatus();
+  }
+
   std::string NextRequest() {
     constexpr size_t kMaxRangeBytes = 1 << 20;
     request_.clear_sub_ranges();
@@ -132,9 +144,9 @@ class Collector {
     for (const metapb::Store& store : stores) {
       auto listener = std::make_unique<StoreListener>(
           queue, fmt::format("store {} at {}", store.id(), store.address()));
-      streams.push_back(cluster_.ChannelTo(store.address())
-                            ->OpenStream(protocol::kBackupPath, {.metadata = collection_.headers},
-                                         std::move(listener)));
+      streams.push_back(
+          cluster_.ChannelTo(store.address())
+              ->OpenStream(protocol::kBackupPath, {.metadata = headers_}, std::move(listener)));
       streams.back()->Send(request);
       streams.back()->HalfClose();
     }
@@ -206,6 +218,7 @@ class Collector {
   backup::BackupMeta& meta_;
   backup::BackupRequest request_;
   RangeSet missing_;
+  rpc::Metadata headers_ = collection_.headers;
   std::set<uint64_t> transactions_met_;  // A region reports one in each round.
   MonotonicTime last_progress_ = cluster_.clock().Now();
   std::string obstacle_ = "their regions have no leader";

@@ -23,6 +23,8 @@ struct Collection {
   std::function<absl::Status()> tick = absl::OkStatus;
   Progress* progress = nullptr;  // May be null.
   std::string phase = {};
+  // Of a raw part: look for protocol::kLookalikeKeys, even if PD has recorded none.
+  bool find_lookalikes = false;
 };
 
 // Adds to the `files` and `ranges` of `meta`, and does not ask for the ranges that it has. Resolves

@@ -125,8 +125,8 @@ class BackupRun {
     const bool continues_txn = options_.kind == Kind::kIncremental && options_.only.empty() &&
                                cluster_.api() == kvrpcpb::V1 && !latest_.contains(kRawPart) &&
                                latest_.contains(kTxnPart) && latest_.at(kTxnPart).Keys() > 0;
-    if (continues_txn || options_.kind == Kind::kMigration)
-      return std::vector<std::string>{kTxnPart};
+    if (options_.kind == Kind::kMigration) return std::vector<std::string>{kTxnPart};
+    if (continues_txn) return PartsWithTransactions(&cluster_);
     return ChooseParts(&cluster_, options_.only);
   }
 

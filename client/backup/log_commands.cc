@@ -60,7 +60,11 @@ absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCo
 absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCommand&) {
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
-  return common.json() ? Indented(log) : fmt::format("The log has {}.\n", PositionText(log));
+  if (common.json()) return Indented(log);
+  return fmt::format("The log has {}.\n{}", PositionText(log),
+                     MemberOf(log, "lacks_raw_keys") == true
+                         ? "It has no raw keys: those are only in the backups.\n"
+                         : "");
 }
 
 absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupCommand& command) {

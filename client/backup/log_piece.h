@@ -31,6 +31,9 @@ struct RangeNote {
   BackupDetails details;  // Without checksums and settings.
 };
 
+// A member of SettingsNote::settings, once the cluster has raw keys under API V1.
+inline constexpr char kRawKeysSetting[] = "raw_keys";
+
 // PD's keyspaces and settings (settings.h), as they were read just before `ts`.
 struct SettingsNote {
   uint64_t ts = 0;

@@ -50,6 +50,10 @@ bool LogUpkeep::NeedsIncrement(const LogIndex& index, const Manifest& latest) {
   if (index.Reach(latest.ts) != end || latest.key_check != repository_.KeyCheck() ||
       latest.ts < EarlierBy(end, options_.backup.hold_gc / 2))
     return true;
+  // The first raw keys, which only a backup can save.
+  if (options_.backup.only.empty() && !latest.parts.contains(kRawPart) &&
+      (cluster_.KeyKinds().value_or(0) & protocol::kRawKeys) != 0)
+    return true;
   uint64_t bytes = 0;
   for (const PieceId& piece : index.Within(latest.ts, end)) bytes += piece.bytes;
   if (bytes < kMinBytes || latest.ts > EarlierBy(end, kMinAge)) return false;

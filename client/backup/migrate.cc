@@ -42,7 +42,7 @@ class Migration {
     RETURN_IF_ERROR(AccessRestorer(&to_, &progress_).AddMode(first.access));
     const bool has_txn_part = std::ranges::count(parts, kTxnPart) > 0;
     result_.has_raw_part = std::ranges::count(parts, kRawPart) > 0;
-    if (has_txn_part && from_.api() == kvrpcpb::V1)
+    if (has_txn_part && !result_.has_raw_part && from_.api() == kvrpcpb::V1)
       progress_.Note("copying transactional data; under API V1, raw keys are not copied with it");
     if (!has_txn_part && claim_.state().txn_ts != 0)
       return FailedPrecondition(

@@ -71,6 +71,8 @@ absl::Status PieceBuilder::NoteSettings() {
   if (std::exchange(access_version_, version) != version ||
       cluster_.clock().Now() >= read_settings_at_ || now.keyspaces != settings_.keyspaces) {
     ASSIGN_OR_RETURN(now.settings, ReadSettings(&cluster_));
+    ASSIGN_OR_RETURN(const uint32_t kinds, cluster_.KeyKinds());
+    if ((kinds & protocol::kRawKeys) != 0) now.settings[kRawKeysSetting] = true;
     read_settings_at_ = cluster_.clock().Now() + kSettingsInterval;
   }
   if (now.keyspaces == settings_.keyspaces && now.settings == settings_.settings)

@@ -4,6 +4,7 @@
 
 #include "client/backup/manifest.h"
 #include "client/backup/parallel.h"
+#include "lib/base/boundaries.h"
 #include "lib/base/status.h"
 #include "proto/kvrpcpb_txn.pb.h"
 #include "protocol/backup.h"
@@ -93,8 +94,12 @@ absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64
                       absl::FunctionRef<absl::Status()> check) {
   kvrpcpb::PrepareFlashbackToVersionRequest request;
   request.set_start_ts(token);
+  ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
+  RangeSet::Range fenced = range;
+  if ((kinds & protocol::kTxnKeys) != 0)
+    fenced = {DecodableBefore(range.start), DecodableAfter(range.end)};
   return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
-    RETURN_IF_ERROR(SplitAtEnds(cluster, leader.region, range));
+    RETURN_IF_ERROR(SplitAtEnds(cluster, leader.region, fenced));
     RETURN_IF_ERROR(check());
     return CallLeader<kvrpcpb::PrepareFlashbackToVersionResponse>(
         cluster, leader, "KvPrepareFlashbackToVersion", request);

@@ -18,7 +18,8 @@ rpc::Metadata FenceHeaders(uint64_t token);
 // Unavailable if the request may be repeated.
 absl::Status StatusOf(const errorpb::Error& error);
 
-// Splits regions at the range's ends, and keeps clients out of it (protocol/backup.h).
+// Splits regions at the range's ends, and keeps clients out of it (protocol/backup.h).  Where
+// boundaries must be decodable, the fence reaches to the nearest keys that are.
 // An error from `check`, which is called from several threads before each region, ends it.
 absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token,
                       absl::FunctionRef<absl::Status()> check);

@@ -1,5 +1,7 @@
 #include "client/backup/restore.h"
 
+#include <algorithm>
+
 #include "client/backup/access_restorer.h"
 #include "client/backup/collector.h"
 #include "client/backup/settings.h"
@@ -104,6 +106,12 @@ class RestoreRun {
           "restoring the log needs the cluster format of 0.2.0; see `tikv-ctl format`, or choose a "
           "backup with --name");
     ASSIGN_OR_RETURN(notes_, log_.ReadNotes(point_.ts, options_.source.log_ts));
+    const auto has_raw_keys = [](const SettingsNote& note) {
+      return note.settings.contains(kRawKeysSetting);
+    };
+    if (options_.source.raw == nullptr && !options_.selection &&
+        std::ranges::any_of(notes_.settings, has_raw_keys))
+      progress_.Warn("the cluster had raw keys too, which are not in the log and are not restored");
     for (const RangeNote& note : notes_.ranges)
       RETURN_IF_ERROR(repository_.CheckPresent(note.copy));
     return absl::OkStatus();
@@ -161,6 +169,8 @@ class RestoreRun {
 
   absl::Status MapPrefix(const KeySelection& selection) {
     if (!selection.to_keyspace.empty()) return InvalidArgument("keyspaces need API V2");
+    if (keys_.size() > 1 && options_.source.raw->parts.at(kRawPart).size == 0)
+      keys_.erase(kRawPart);
     if (keys_.size() > 1)
       return InvalidArgument(
           "there are backups of both raw and transactional data; choose with --only");
@@ -211,6 +221,7 @@ class RestoreRun {
       RecordWarnings();
       return claim_.Finish();
     }
+    RETURN_IF_ERROR(AnnounceTransactions());
     // Settings come first, so that the data is loaded where it belongs, and is protected even if
     // the restore is given up.
     RETURN_IF_ERROR(options_.standby ? FollowSettings() : settings_.Fill(&cluster_, &progress_));
@@ -219,6 +230,18 @@ class RestoreRun {
     if (options_.standby) return OpenForReads(plan);
     RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  // Before the splits for grants, rules and raw data, since no fenced region can be repaired.
+  absl::Status AnnounceTransactions() {
+    const auto has_versions = [](const Manifest* backup) {
+      return backup->parts.contains(kTxnPart) && backup->parts.at(kTxnPart).size > 0;
+    };
+    if (!cluster_.separates_kinds() || !options_.source.has_txn ||
+        std::ranges::none_of(point_.chain, has_versions))
+      return absl::OkStatus();
+    const std::string path = std::string(protocol::kKeyKindsPath) + "/txn";
+    return cluster_.rest().Call("POST", path, nlohmann::json::object()).status();
   }
 
   // The newest of them, since the log may end here.
@@ -258,7 +281,7 @@ class RestoreRun {
   }
 
   absl::StatusOr<RestorePlan> Plan() {
-    if (const Manifest* raw = options_.source.raw) {
+    if (const Manifest* raw = options_.source.raw; keys_.contains(kRawPart)) {
       ASSIGN_OR_RETURN(const BackupDetails details, repository_.ReadDetails(*raw));
       result_.inexact = details.incomplete.Intersection(RangeSet(keys_.at(kRawPart).from));
     }
@@ -269,9 +292,10 @@ class RestoreRun {
     return plan;
   }
 
-  // Raw data comes first: under API V1, the long values of transactions would count as raw keys.
+  // Raw data comes first: older stores would count the long values of transactions as raw keys.
   absl::Status Load(const RestorePlan& plan) {
-    if (const Manifest* raw = options_.source.raw; raw != nullptr && !claim_.state().raw_done) {
+    if (const Manifest* raw = options_.source.raw;
+        keys_.contains(kRawPart) && !claim_.state().raw_done) {
       if (raw->ts != options_.source.TxnTime() && raw->parts.at(kRawPart).size > 0)
         progress_.Note(
             fmt::format("raw data has no history, and is restored as of {}", TimeText(raw->ts)));

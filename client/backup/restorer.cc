@@ -164,6 +164,7 @@ absl::StatusOr<Checksum> Restorer::MeasureVersions(const std::string& part, cons
   Collection collection{
       .request = NewBackupRequest(cluster_, part, ts), .ranges = ranges, .progress = &progress_};
   collection.request.set_start_version(after_ts);
+  collection.find_lookalikes = true;
   collection.headers.emplace_back(protocol::kAllVersionsHeader, "1");
   const absl::Status held =
       cluster_.HoldGc(kRestoreGcHolder, after_ts != 0 ? after_ts : ts, std::chrono::hours(24));

@@ -78,6 +78,7 @@ absl::StatusOr<std::vector<std::string>> ChooseParts(ClusterLink* cluster,
   if (cluster->api() == kvrpcpb::V2 || only == kRawPart) return parts;
   if (only.empty()) {
     ASSIGN_OR_RETURN(const bool transactional, HoldsTransactions(cluster));
+    if (transactional && cluster->separates_kinds()) return PartsWithTransactions(cluster);
     parts = {transactional ? kTxnPart : kRawPart};
   }
   // Our stores notice raw keys as they scan.
@@ -86,6 +87,17 @@ absl::StatusOr<std::vector<std::string>> ChooseParts(ClusterLink* cluster,
   if (parts.front() == kTxnPart && only.empty())
     RETURN_IF_ERROR(CheckNoRawKeys(cluster, "default"));
   return parts;
+}
+
+// Once raw keys are recorded, the raw part stays even if it is empty: it replaces earlier ones.
+absl::StatusOr<std::vector<std::string>> PartsWithTransactions(ClusterLink* cluster) {
+  ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
+  bool raw = (kinds & protocol::kRawKeys) != 0;
+  if (!raw && cluster->separates_kinds()) {  // PD may have yet to hear of them.
+    ASSIGN_OR_RETURN(raw, FindsData(cluster, {NewBackupRequest(*cluster, kRawPart, 0)}));
+  }
+  if (raw) return std::vector<std::string>{kTxnPart, kRawPart};
+  return std::vector<std::string>{kTxnPart};
 }
 
 }  // namespace tikv::client

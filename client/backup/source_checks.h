@@ -12,4 +12,7 @@ absl::Status DetectTtl(ClusterLink* cluster);
 // left out although the user has not chosen, or would break an upstream store's transactional scan.
 absl::StatusOr<std::vector<std::string>> ChooseParts(ClusterLink* cluster, const std::string& only);
 
+// Those of a cluster with API V1 and transactional data.
+absl::StatusOr<std::vector<std::string>> PartsWithTransactions(ClusterLink* cluster);
+
 }  // namespace tikv::client

@@ -1,11 +1,14 @@
 #include "client/ctl/cluster_status.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/pd_api.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "protocol/key_kinds.h"
 
 namespace tikv::client {
 namespace {
@@ -78,6 +81,13 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
   if (!stores.ok()) return status;
   for (const json& entry : MemberOf(*stores, "stores")) status.stores.push_back(ParseStore(entry));
   std::ranges::sort(status.stores, {}, &StoreStatus::id);
+  const json kinds = Get(client, endpoints, protocol::kKeyKindsPath, timeout).value_or(json());
+  for (const char* kind : {"raw", "txn"}) {
+    if (MemberOf(kinds, kind) == true) status.key_kinds.emplace_back(kind);
+  }
+  for (const json& text : MemberOf(kinds, "warnings")) {
+    if (text.is_string()) status.warnings.push_back(text.get<std::string>());
+  }
   return status;
 }
 
@@ -130,7 +140,12 @@ std::string FormatTable(const ClusterStatus& status) {
     members.push_back({m.name.empty() ? "(not started)" : m.name, m.leader ? "leader" : "follower",
                        m.healthy ? "healthy" : "unhealthy", m.url});
   }
-  return Align(rows) + "\n" + Align(members);
+  std::string text = Align(rows) + "\n" + Align(members);
+  if (!status.key_kinds.empty()) {
+    text += fmt::format("\nKinds of keys: {}\n", fmt::join(status.key_kinds, ", "));
+  }
+  for (const std::string& warning : status.warnings) text += "Warning: " + warning + "\n";
+  return text;
 }
 
 std::string FormatJson(const ClusterStatus& status) {
@@ -150,6 +165,8 @@ std::string FormatJson(const ClusterStatus& status) {
     out["members"].push_back(
         {{"name", m.name}, {"url", m.url}, {"leader", m.leader}, {"healthy", m.healthy}});
   }
+  out["key_kinds"] = status.key_kinds;
+  out["warnings"] = status.warnings;
   return out.dump(2) + "\n";
 }
 

@@ -36,6 +36,9 @@ struct ClusterStatus {
   uint64_t cluster_id = 0;
   std::vector<MemberStatus> members;
   std::vector<StoreStatus> stores;
+  // "raw" and "txn", as far as PD has recorded them; it does so only under API V1.
+  std::vector<std::string> key_kinds = {};
+  std::vector<std::string> warnings = {};
 };
 
 // Asks the first endpoint that answers ("http://127.0.0.1:2379").  Unavailable names them all.
@@ -55,7 +58,8 @@ absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
                                                          const std::vector<std::string>& endpoints,
                                                          std::string start, const std::string& end);
 
-// Columns: store, state, address, leaders, regions, size, capacity; then the members.
+// Columns: store, state, address, leaders, regions, size, capacity; then the members, the kinds of
+// keys and the warnings.
 std::string FormatTable(const ClusterStatus& status);
 std::string FormatJson(const ClusterStatus& status);
 

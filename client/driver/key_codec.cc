@@ -1,5 +1,6 @@
 #include "client/driver/key_codec.h"
 
+#include "lib/base/boundaries.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 
@@ -14,8 +15,7 @@ std::string BigEndian32(uint32_t n) {
 }  // namespace
 
 KeyCodec::KeyCodec(Mode mode, std::optional<uint32_t> keyspace)
-    : mode_(mode),
-      keyspace_(keyspace.value_or(0)),
+    : keyspace_(keyspace.value_or(0)),
       encoded_(keyspace.has_value() || mode == Mode::kTransactional) {
   if (!keyspace) return;
   const uint32_t prefix = static_cast<uint32_t>(mode) << 24 | *keyspace;
@@ -47,12 +47,13 @@ std::string KeyCodec::ToPd(std::string_view wire) const {
 
 absl::StatusOr<std::string> KeyCodec::FromPd(std::string_view boundary) const {
   if (!encoded_ || boundary.empty()) return std::string(boundary);
+  if (prefix_.empty()) return PlainBound(DecodableAfter(boundary));
   std::string_view rest = boundary;
   std::optional<std::string> wire = DecodeMemcomparable(&rest);
   if (wire.has_value() && rest.empty()) return *std::move(wire);
-  return InvalidArgument("PD sent a region boundary that is not an encoded key: {}",
-                         mode_ == Mode::kRaw ? "do the stores run with another API version?"
-                                             : "does the cluster hold raw data?");
+  return InvalidArgument(
+      "PD sent a region boundary that is not an encoded key: do the stores run with another API "
+      "version?");
 }
 
 }  // namespace tikv::client

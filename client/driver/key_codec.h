@@ -26,7 +26,8 @@ class KeyCodec {
 
   // What PD knows a wire key as.
   std::string ToPd(std::string_view wire) const;
-  // The wire key of a region's boundary; InvalidArgument when it is malformed.
+  // The wire key of a region's boundary; InvalidArgument when it is malformed.  For transactions
+  // under API V1, a raw boundary gives the first key after it, so a region can come out empty.
   absl::StatusOr<std::string> FromPd(std::string_view boundary) const;
 
   // 0 in API V1.
@@ -37,7 +38,6 @@ class KeyCodec {
   KeyCodec(Mode mode, std::optional<uint32_t> keyspace);
 
  private:
-  Mode mode_;
   uint32_t keyspace_;
   std::string prefix_, prefix_end_;  // Empty in API V1.
   bool encoded_;                     // Region boundaries are memcomparable.

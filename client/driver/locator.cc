@@ -55,6 +55,10 @@ absl::StatusOr<RegionPtr> Locator::Decode(const metapb::Region& region,
   decoded->leader = leader;
   ASSIGN_OR_RETURN(decoded->start, codec_->FromPd(region.start_key()));
   ASSIGN_OR_RETURN(decoded->end, codec_->FromPd(region.end_key()));
+  if (!decoded->end.empty() && decoded->start == decoded->end) {
+    return FailedPrecondition("region {} has room only for raw keys; see `tikv-ctl cluster`",
+                              region.id());
+  }
   return RegionPtr(std::move(decoded));
 }
 

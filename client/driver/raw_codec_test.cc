@@ -32,6 +32,7 @@ TEST(RawCodec, V2BoundariesRoundTripAndMalformedOnesAreRefused) {
   EXPECT_EQ(*codec.FromPd(""), "");
   EXPECT_FALSE(codec.FromPd("short").ok());
   EXPECT_FALSE(codec.FromPd("12345678\x01").ok());
+  EXPECT_EQ(*KeyCodec::ForTransactions(std::nullopt).FromPd("12345678\x01"), "12345678");
 }
 
 TEST(RawCodec, KeysAndOpenRangesStayInTheKeyspace) {

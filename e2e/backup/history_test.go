@@ -157,7 +157,9 @@ func TestMixedClusterComesBackWhole(t *testing.T) {
 	table := source.fill(source.txn(), 50)
 	source.backUp(dir, "--new-chain")
 	source.ctl("raw", "put", "orders", "raw")
-	source.refuses("orders", "backup", "create", dir, "--incremental")
+	if made := source.backUp(dir, "--incremental"); made.Keys != 51 {
+		t.Fatalf("the increment gives %d keys", made.Keys)
+	}
 	source.backUp(dir, "--only=txn", "--name=half")
 	source.backUp(dir, "--only=raw")
 	target.ctl("restore", dir)

@@ -208,7 +208,7 @@ func (k sourceKind) migrate(t *testing.T, url string) {
 func TestMigrateRefusesRawRegionBoundary(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
-	source, begun, empty := asOriginal(single(t, allow(url)), upstream.Options{}), single(t, allow(url)), single(t, allow(url))
+	source, begun, empty := asOriginal(beforeKeyKinds(t, allow(url)), upstream.Options{}), single(t, allow(url)), single(t, allow(url))
 	source.fill(source.txn(), 20)
 	begun.ctl(migration(source, begun)...)
 	source.ctl("raw", "put", "user1", "1")

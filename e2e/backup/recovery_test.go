@@ -148,6 +148,7 @@ func TestLostPD(t *testing.T) {
 		contains(t, s.follow("recover/lost-pd.md", "STORES="+stores), "Rebuilt cluster")
 
 		s.holds(table, table.Client) // The client has not been restarted.
+		s.awaitKinds("txn")
 		must(t, table.Put(s.ctx, dataset.Span(0, 100)))
 		must(t, s.Split(s.ctx, boundary(table.Key(300-100*round))))
 		child, err := s.RegionAt(boundary(table.Key(0)))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/oracle"
 
 	"e2e/process/cluster"
@@ -325,8 +326,8 @@ func TestRefusals(t *testing.T) {
 	s.refuses("say what to keep", "backup", "prune", url)
 	s.refuses("empty", "restore", url, "--time", "")
 
-	s.ctl("raw", "put", "mixed", "in")
-	s.refuses("either transactional or raw", "backup", "create", url)
+	require.Nil(t, s.storeCalls().rawPut("write", "mixed", "in"))
+	s.refuses("raw keys in column family write", "backup", "create", url)
 	s.backUp(url, "--only", "txn")
 	s.refuses("with its zone", "restore", url, "--time", "yesterday")
 

@@ -193,7 +193,7 @@ func TestStoreCountsRecordsAndLocks(t *testing.T) {
 func TestStoreFindsRawKeysInIncrements(t *testing.T) {
 	t.Parallel()
 	for shown, config := range map[string]string{`"m\x00\x00"`: "", "?": "security.redact-info-log = true\n"} {
-		c := single(t, config).storeCalls()
+		c := beforeKeyKinds(t, config).storeCalls()
 		increment := brpb.BackupRequest{StartVersion: c.timestamp()}
 		c.splitRaw("m")
 		c.splitRaw("m\x00") // No encoded key fits between the two.
