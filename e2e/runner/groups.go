@@ -132,8 +132,8 @@ var basicGroups = []Group{{
 		regressionSeeds("--api raw", 150, 205, 329, 370, 397, 1017, 1053, 5197, 100019, 100041, 100084, 200018, 900030,
 			1798012100, 1798014403, 1798043912, 1798045388, 1798050304, 1798058404, 1798067969, 1798074775, 1798076618,
 			1798077099, 1798078927),
-		regressionSeeds("--api txn", 1798350550),
-		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552),
+		regressionSeeds("--api txn", 1798350550, 5550057),
+		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552, 77010187, 77010575),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
 	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,

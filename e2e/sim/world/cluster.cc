@@ -66,6 +66,7 @@ server::RaftStoreConfig ConfigOf(const Options& o) {
   c.store_heartbeat_interval = ms(o.store_heartbeat_interval);
   c.catch_up_bytes = o.catch_up_budget.bytes;
   c.consistency_check_interval = ms(o.check_interval);
+  c.max_inbox_messages = 2'000;  // Below the bound of I43, which thus checks that this one holds.
   c.hibernate = o.hibernate;
   c.max_sleep = ms(o.max_sleep);
   c.max_peer_down = ms(o.max_store_down);

@@ -143,20 +143,21 @@ bool MessageFilter::MayCreate(const raft_serverpb::RaftMessage& message) {
     KeepIfEarly(message);
     return false;
   }
-  if (IsForDestroyed(message) || stored > to) return false;
-  if (!names_range) return true;
-  if (!message.end_key().empty() && message.start_key() >= message.end_key()) return false;
-  if (context_.regions->Overlaps(message.start_key(), message.end_key(), region)) {
-    KeepIfEarly(message);  // Most likely for the child of a split that is still on its way here.
+  const bool valid = message.end_key().empty() || message.start_key() < message.end_key();
+  const bool overlaps = names_range && valid &&
+                        context_.regions->Overlaps(message.start_key(), message.end_key(), region);
+  // Most likely for the child of a split that is still on its way here.  Such heartbeats keep
+  // coming while the engine is stalled, so they must not make this thread read it.
+  if (overlaps && !IsVote(message.message())) {
     // Or the replica in the way is stale.  A heartbeat shows that the region has a leader already.
-    if (!IsVote(message.message())) {
-      const auto in_the_way =
-          context_.regions->Intersecting(message.start_key(), message.end_key());
-      if (!in_the_way.empty()) context_.output->Doubt(in_the_way.front());
-    }
+    const auto in_the_way = context_.regions->Intersecting(message.start_key(), message.end_key());
+    if (!in_the_way.empty() && stored <= to) context_.output->Doubt(in_the_way.front());
     return false;
   }
-  return !has_log;
+  if (IsForDestroyed(message) || stored > to) return false;
+  if (!names_range) return true;
+  if (overlaps) KeepIfEarly(message);
+  return valid && !overlaps && !has_log;
 }
 
 bool MessageFilter::IsForDestroyed(const raft_serverpb::RaftMessage& message) {

@@ -111,6 +111,20 @@ TEST_F(Strangers, CannotMakeReplicasOfRangesThatAreNone) {
   EXPECT_EQ(c_.at(victim_).store().region_count(), 1u);
 }
 
+// Reading it would stall the Raft thread with the engine.  Here it would end the matter.
+TEST_F(Strangers, AHeartbeatForAnOccupiedRangeReadsNoTombstone) {
+  engine::WriteBatch damage;
+  damage.Put(engine::Cf::kRaft, RegionStateKey(RegionId(4711)), "\xff");
+  ASSERT_TRUE(c_.at(victim_).engine().Write(&damage).ok());
+  auto m = Message(eraftpb::MessageType::MsgHeartbeat);
+  m.set_region_id(4711);
+  m.set_start_key("m");
+  Tell(m);
+  c_.Tick(2);
+  EXPECT_EQ(c_.at(victim_).questions, 1);
+  EXPECT_EQ(c_.at(victim_).store().region_count(), 1u);
+}
+
 TEST(Newcomers, AreRefusedWhereATombstoneCannotBeRead) {
   TestCluster c(4, 3);
   engine::WriteBatch damage;
