@@ -97,6 +97,25 @@ func TestSharedLocks(t *testing.T) {
 		require.NoError(t, writer.Commit(ctx))
 	})
 
+	// A TTL of 0 would tell client-go to roll the holder back.
+	t.Run("APrewriteLearnsTheHoldersTTL", func(t *testing.T) {
+		ctx, holder := t.Context(), share(t, "row", "holder")[0]
+		now, err := client.GetTimestamp(ctx)
+		require.NoError(t, err)
+		place, err := client.GetRegionCache().LocateKey(tikv.NewBackofferWithVars(ctx, 5000, nil), []byte("row"))
+		require.NoError(t, err)
+		reply, err := client.SendReq(tikv.NewBackofferWithVars(ctx, 5000, nil), tikvrpc.NewRequest(tikvrpc.CmdPrewrite, &kvrpcpb.PrewriteRequest{
+			StartVersion: now, ForUpdateTs: now, PrimaryLock: []byte("row"), Mutations: []*kvrpcpb.Mutation{{Key: []byte("row"), Value: []byte("v")}},
+			PessimisticActions: []kvrpcpb.PrewriteRequest_PessimisticAction{kvrpcpb.PrewriteRequest_DO_CONSTRAINT_CHECK},
+		}), place.Region, 20*time.Second)
+		require.NoError(t, err)
+		refusals := reply.Resp.(*kvrpcpb.PrewriteResponse).Errors
+		require.Len(t, refusals, 1)
+		require.Len(t, refusals[0].GetLocked().GetSharedLockInfos(), 1)
+		require.NotZero(t, refusals[0].Locked.SharedLockInfos[0].LockTtl)
+		require.NoError(t, holder.Commit(ctx))
+	})
+
 	t.Run("ADeadlockHasOneVictim", func(t *testing.T) {
 		ctx, holders := t.Context(), share(t, "cycle", "first", "second")
 		writer, results := beginLocking(t, client, "third"), make(chan error, 2)
