@@ -10,6 +10,15 @@
 #include "pd/schedule/boundary_repair.h"
 
 namespace tikv::pd {
+namespace {
+
+// Whether a split takes the region's encoded keys away from one of its raw boundaries.
+bool SplitHelps(const RegionInfo& region) {
+  return (!IsDecodable(region.start()) && region.Contains(DecodableAfter(region.start()))) ||
+         (!IsDecodable(region.end()) && DecodableBefore(region.end()) > region.start());
+}
+
+}  // namespace
 
 bool LookupGuard::MustWait(std::string_view key, std::span<const RegionPtr> found) {
   constexpr int64_t kClientPresenceMs = 60'000;
@@ -30,7 +39,8 @@ bool LookupGuard::MustWait(std::string_view key, std::span<const RegionPtr> foun
   bool wait = false;
   int repairs = 0;
   for (const RegionPtr& region : found) {
-    if (!is_raw(region)) continue;
+    // A mere read moves no data.  The stores of a raw cluster would split it again, too.
+    if (!is_raw(region) || (!state->decodable() && !SplitHelps(*region))) continue;
     wait |= AdvanceRepair(state, region);
     if (++repairs == kMaxRepairsPerLookup) break;
   }
@@ -50,12 +60,13 @@ bool LookupGuard::AdvanceRepair(const LockedState& state, RegionPtr region) {
   if (!op.ok() && !absl::IsUnavailable(op.status())) return false;
   if (op.ok() && state->prepared) dispatcher_->Start(state, view, *std::move(op)).IgnoreError();
   const metapb::Region& meta = region->meta;
-  return IsWorthWaiting(state, IsDecodable(meta.start_key()) ? meta.end_key() : meta.start_key());
+  const std::string& boundary = IsDecodable(meta.start_key()) ? meta.end_key() : meta.start_key();
+  return IsWorthWaiting(state, DecodableAfter(boundary));  // The same for a run of merges.
 }
 
-// A repair that is stuck must not keep raw clients from scanning.
+// A repair that is long or stuck must not keep raw clients from scanning.
 bool LookupGuard::IsWorthWaiting(const LockedState&, const std::string& boundary) {
-  constexpr int64_t kPatienceMs = 20'000, kMemoryMs = 10 * 60'000;
+  constexpr int64_t kPatienceMs = 15'000, kMemoryMs = 10 * 60'000;
   constexpr size_t kMaxAwaited = 1'024;
   const int64_t now_ms = leader_->NowMs();
   if (awaited_since_ms_.size() == kMaxAwaited) awaited_since_ms_.clear();

@@ -1,5 +1,11 @@
 // pdpb.PD: region queries, splits, operators.
+#include <algorithm>
+#include <span>
+
+#include "lib/base/boundaries.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "pd/schedule/boundary_repair.h"
 #include "pd/schedule/builder.h"
 #include "pd/service/grpc/pd_service.h"
 
@@ -11,6 +17,17 @@ void SendRegion(const RegionPtr& region, Reply<pdpb::GetRegionResponse> reply) {
   pdpb::GetRegionResponse r;
   if (region != nullptr) FillRegion(*region, &r);
   reply.Send(std::move(r));
+}
+
+// Our own programs round raw boundaries by themselves, except in a reverse scan.
+template <class Response>
+bool IsWithheld(Cluster* cluster, std::string_view key, std::span<const RegionPtr> found,
+                const Reply<Response>& reply, bool reverse = false) {
+  const auto is_raw = [](const RegionPtr& r) { return r != nullptr && HasRawBoundary(*r); };
+  if (!IsDecodable(key) || std::ranges::none_of(found, is_raw)) return false;
+  const rpc::CallContext call = reply.context();
+  const bool rounds = FormatOfCaller(call.Find("user-agent").value_or("")) >= kKeyKindsFormat;
+  return (reverse || !rounds) && cluster->lookups().MustWait(key, found);
 }
 
 // Answers a lookup, unless LookupGuard withholds the answer: then it returns false.
@@ -45,7 +62,7 @@ bool TryGetRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
   const std::string& key = request.region_key();
   const RegionPtr region = cluster->regions().Lookup(
       [&](const RegionTable& t) { return kPrevious ? t.Prev(key) : t.ByKey(key); });
-  if (cluster->lookups().MustWait(key, {&region, 1})) return false;
+  if (IsWithheld(cluster, key, {&region, 1}, *reply, kPrevious)) return false;
   SendRegion(region, std::move(*reply));
   return true;
 }
@@ -60,7 +77,7 @@ void GetRegionByID(Cluster* cluster, const pdpb::GetRegionByIDRequest& request,
 bool TryScanRegions(Cluster* cluster, const pdpb::ScanRegionsRequest& request,
                     Reply<pdpb::ScanRegionsResponse>* reply) {
   auto regions = cluster->regions().Scan(request.start_key(), request.end_key(), request.limit());
-  if (cluster->lookups().MustWait(request.start_key(), regions)) return false;
+  if (IsWithheld(cluster, request.start_key(), regions, *reply)) return false;
   pdpb::ScanRegionsResponse r;
   for (const RegionPtr& region : regions) {
     *r.add_region_metas() = region->meta;
@@ -85,7 +102,7 @@ bool TryBatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& 
                                        : pdpb::UNKNOWN);
     return true;
   }
-  if (!ranges.empty() && cluster->lookups().MustWait(ranges.front().first, *regions)) return false;
+  if (!ranges.empty() && IsWithheld(cluster, ranges.front().first, *regions, *reply)) return false;
   pdpb::BatchScanRegionsResponse r;
   for (const RegionPtr& region : *regions) FillRegion(*region, r.add_regions());
   reply->Send(std::move(r));
