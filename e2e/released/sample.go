@@ -113,6 +113,9 @@ type PD struct {
 	Lease, LeaseTTL   int64
 }
 
+// KeepLocks is the setting under which PD leaves a sample's locks for the test to find.
+const KeepLocks = "lock-patrol-interval = \"1h\"\n"
+
 // StoreConfig is what a store needs in order to open data of an API version.
 func StoreConfig(api kvrpcpb.APIVersion) string {
 	switch api {

@@ -97,7 +97,7 @@ func open(t *testing.T, archive string) *sample {
 		encryption, err = Encryption(dir)
 		s.NoError(err)
 	}
-	s.c, err = cluster.Start(ctx, cluster.Options{Bin: absolute(t, *bin), Dir: dir, PDs: 1, PDConfig: encryption,
+	s.c, err = cluster.Start(ctx, cluster.Options{Bin: absolute(t, *bin), Dir: dir, PDs: 1, PDConfig: KeepLocks + encryption,
 		StoreConfig: encryption + StoreConfig(s.API) + `raftstore.pd-heartbeat-tick-interval = "1s"`})
 	t.Cleanup(s.c.Kill)
 	s.NoError(err)

@@ -34,6 +34,9 @@ std::vector<KeyRule> MemberRules() {
       Works("hold-cluster-format",
             "while any member has it, the cluster format does not rise, so that an upgrade can be "
             "undone"),
+      Works("lock-patrol-interval",
+            "how often PD looks after old locks; an open transaction holds watches and backups "
+            "back for a few times as long"),
       Works("tso-save-interval", "how far ahead of the clock timestamps are reserved on disk"),
       Works("tso-update-physical-interval", "how often the physical part of timestamps advances"),
       Works("quota-backend-bytes", "metadata size above which puts fail with NOSPACE"),

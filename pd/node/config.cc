@@ -106,6 +106,7 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Field("join", join);
   v.Field("force-new-cluster", force_new_cluster);
   v.Field("hold-cluster-format", hold_cluster_format);
+  v.Field("lock-patrol-interval", lock_patrol_interval, {.min = 1e8, .max = 3.6e12});
   v.Field("lease", lease);
   v.Field("tso-save-interval", tso_save_interval, {.min = 1e8});
   v.Field("tso-update-physical-interval", tso_update_physical_interval, {.min = 1e6, .max = 1e10});

@@ -33,6 +33,7 @@ struct NodeConfig {
   std::string join;
   bool force_new_cluster = false;
   bool hold_cluster_format = false;
+  Duration lock_patrol_interval = std::chrono::seconds(1);
   bool await_recovery = false;  // A flag only.
 
   int64_t lease = 5;  // Seconds; leases here follow the election instead.

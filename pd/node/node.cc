@@ -305,6 +305,7 @@ absl::Status Node::CreateMember() {
   options.reported_version = ReportedVersion();
   options.own_version = OwnVersion();
   options.seed = seed;
+  options.patrol.interval = duration_cast<milliseconds>(config.lock_patrol_interval);
   MemberPorts ports;
   ports.clock = &clock;
   ports.fs = &*data_files;

@@ -25,7 +25,7 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
-	format := flag.Int("format", 8, "their format version, which decides the kinds of records")
+	format := flag.Int("format", 9, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	plain := flag.Bool("plain", false, "do not encrypt, so that the archive is smaller")
@@ -90,7 +90,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		}
 	}
 	c, err := cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 1, Stores: 3, NoKeyspaceSplit: true,
-		PDConfig: encryption, StoreConfig: encryption + released.StoreConfig(w.API) + storeConfig +
+		PDConfig: released.KeepLocks + encryption, StoreConfig: encryption + released.StoreConfig(w.API) + storeConfig +
 			fmt.Sprintf("backup.allowed-locations = [%q]\n", dir+"/allowed")})
 	defer c.Kill()
 	if err != nil {
