@@ -4,11 +4,10 @@
 #include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
 #include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/value_spans.h"
 
 namespace tikv::server {
 namespace {
-
-constexpr std::string_view kNoRawKeys = "txn";
 
 class RawKeySummarizer final : public engine::FileSummarizer {
  public:

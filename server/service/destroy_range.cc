@@ -1,10 +1,10 @@
 #include "server/service/destroy_range.h"
 
-#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/engine/write_batch.h"
 #include "lib/rpc/typed.h"
 #include "server/codec/keys.h"
+#include "server/storage/mvcc/value_spans.h"
 
 namespace tikv::server {
 namespace {
@@ -43,12 +43,22 @@ absl::Status CheckDestroy(const UnsafeDestroyRangeRequest& request, const Reques
 }
 
 absl::Status Destroy(const std::string& start, const std::string& end, engine::KvEngine* engine) {
-  RETURN_IF_ERROR(
-      DeleteLocks(DataKey(EncodeMemcomparable(start)), DataKey(EncodeMemcomparable(end)), engine));
+  const KeySpan span = KeySpan::OfPlain(start, end);
+  const std::string lower = DataKey(span.lower), upper = DataKey(span.upper);
+  RETURN_IF_ERROR(DeleteLocks(lower, upper, engine));
+  RETURN_IF_ERROR(engine->DeleteFilesInRange(engine::Cf::kWrite, lower, upper));
   // Values last: a record must not outlive its own.
-  for (const engine::Cf cf : {engine::Cf::kWrite, engine::Cf::kDefault}) {
-    RETURN_IF_ERROR(engine->DeleteFilesInRange(cf, DataKey(EncodeMemcomparable(start)),
-                                               DataKey(EncodeMemcomparable(end))));
+  const auto iterate = [&](const engine::SummaryFilter* needs_file) {
+    return engine->NewIterator(engine::Cf::kDefault, {.lower = lower,
+                                                      .upper = upper,
+                                                      .fill_cache = false,
+                                                      .needs_file = needs_file,
+                                                      .keys_only = true});
+  };
+  ASSIGN_OR_RETURN(const std::vector<KeySpan> values, FindValueSpans(span, iterate));
+  for (const KeySpan& part : values) {
+    RETURN_IF_ERROR(
+        engine->DeleteFilesInRange(engine::Cf::kDefault, DataKey(part.lower), DataKey(part.upper)));
   }
   return engine->Sync();
 }

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/storage/mvcc/value_spans.h"
 
 namespace tikv::server {
 
@@ -176,8 +177,17 @@ void MvccWriter::CollectVersion(const TxnKey& key, const Version& version) {
 }
 
 void MvccWriter::DeleteSpan(const KeySpan& span) {
-  for (const engine::Cf cf : engine::kDataCfs)
+  const auto values = FindValueSpans(span, [&](const engine::SummaryFilter* needs_file) {
+    return reader_->view().NewIterator(engine::Cf::kDefault, span.lower, span.upper,
+                                       reader_->options(), needs_file);
+  });
+  if (!values.ok()) return reader_->Check(values.status());
+  for (const KeySpan& part : *values) {
+    changes_.command.DeleteRange(engine::Cf::kDefault, part.lower, part.upper);
+  }
+  for (const engine::Cf cf : {engine::Cf::kLock, engine::Cf::kWrite}) {
     changes_.command.DeleteRange(cf, span.lower, span.upper);
+  }
   changes_.deleted = span;
 }
 

@@ -231,6 +231,21 @@ TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
   EXPECT_EQ(Entries(engine::Cf::kDefault), 1);
 }
 
+TEST_F(TxnStorageTest, DeleteRangeSparesRawKeys) {
+  for (const char* key : {"b", "d1", "d2", "f"}) Write(10, key, std::string(300, 'v'));
+  engine::WriteBatch raw;
+  for (const char* key : {"c", "cc", "e", "g"}) raw.Put(engine::Cf::kDefault, DataKey(key), "raw");
+  ASSERT_TRUE(engine_.kv().Write(&raw).ok());
+  DeleteRangeRequest request;
+  request.set_start_key("a");
+  request.set_end_key("z");
+  EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
+  EXPECT_EQ(Entries(engine::Cf::kDefault), 4);
+  engine::PinnedValue value;
+  EXPECT_TRUE(engine_.kv().Get(engine::Cf::kDefault, DataKey("e"), &value).value_or(false));
+}
+
 TEST_F(TxnStorageTest, AWaitChainCarriesTheTagsOfItsRequests) {
   Call<PessimisticLockResponse>(LockOf(10, "a"));
   Call<PessimisticLockResponse>(LockOf(20, "b"));
