@@ -10,6 +10,13 @@
 #include "pd/gc/lock_patrol.h"
 
 namespace tikv::sim {
+namespace {
+
+size_t CountRawBoundaries(pd::Cluster* pd) {
+  return pd->Read([](const pd::ClusterState& state) { return state.regions.raw_boundaries(); });
+}
+
+}  // namespace
 
 Careless::Careless(Cluster* cluster, Violate violate)
     : cluster_(*cluster), violate_(std::move(violate)) {}
@@ -37,6 +44,16 @@ std::string Careless::Confine() {
   return "the stores do not enforce access control";
 }
 
+std::string Careless::SplitAtRawKey() {
+  Random random(cluster_.plan().seed, "careless/split");
+  if (!cluster_.plan().options.careless || random.OneIn(2)) return "";
+  if (pd::Cluster* pd = cluster_.pd()) {
+    if (CountRawBoundaries(pd) > 0) return "";
+    pd->jobs().Split({fmt::format("{}raw", random.Uniform(2))}, 0, [](const auto&) {});
+  }
+  return "PD does not split at a raw key";
+}
+
 void Careless::Begin() {
   if (!cluster_.plan().options.careless) return;
   client_ = std::make_unique<CarelessClient>(&cluster_, violate_);
@@ -60,6 +77,13 @@ std::string Careless::FindExpiredLock() {
     return fmt::format("the expired lock of transaction {} stays on {}", lock.record.start_ts, key);
   }
   return "";
+}
+
+std::string Careless::FindRawBoundary() {
+  if (!cluster_.plan().options.careless) return "";
+  if (cluster_.pd() == nullptr) return "PD does not serve";
+  const size_t count = CountRawBoundaries(cluster_.pd());
+  return count == 0 ? "" : fmt::format("transactional clients cannot decode {} boundaries", count);
 }
 
 std::string Careless::EndOtherLocks() {

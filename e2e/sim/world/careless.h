@@ -11,7 +11,7 @@ namespace tikv::sim {
 
 class CarelessClient;
 
-// I50 to I52 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
+// I50 to I53 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
 class Careless {
  public:
   Careless(Cluster* cluster, Violate violate);
@@ -19,6 +19,8 @@ class Careless {
 
   // Turns access control on, if the plan wants it.  Returns "" once all stores enforce it.
   std::string Confine();
+  // In some plans, splits at a raw key before the first transaction.  Returns "" once that is done.
+  std::string SplitAtRawKey();
   void Begin();
   // It sends nothing more, and leaves its locks.
   void Stop();
@@ -28,6 +30,8 @@ class Careless {
   std::string FindStuckGc();
   // The locks whose TTL has passed go, although no client meets them.
   std::string FindExpiredLock();
+  // Transactional clients can decode all boundaries.
+  std::string FindRawBoundary();
   // Has PD end the remaining transactions, as an administrator would.
   std::string EndOtherLocks();
 

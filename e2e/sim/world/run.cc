@@ -86,6 +86,7 @@ class Run {
                [this] { return cluster_.Settled(); })) {
       return Finish();
     }
+    Demand("I53", Allow(kRepair), [this] { return careless_.SplitAtRawKey(); });
     Demand("I52", Allow(kRepair), [this] { return careless_.Confine(); });
     Note("the cluster has settled");
     // 2. Load, and then faults.
@@ -141,6 +142,7 @@ class Run {
     Judge();
     Mark("reads");
     // 5. PD has brought every region to where the rules want it.
+    Demand("I53", Left(kRepair), [this] { return careless_.FindRawBoundary(); });
     Demand("I42", Left(kRepair), [this] { return cluster_.Unsettled(); });
     Demand("I42", Left(kRepair), [this] { return zone_rules_.FindMisplaced(); });
     Demand("I46", Left(kRepair), [this] { return two_sites_.WhyNotInSync(); });
