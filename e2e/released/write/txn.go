@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"e2e/process/cluster"
 	"e2e/released"
@@ -83,7 +84,11 @@ func (w *writer) deleteTxnRange(ctx context.Context, from, to string) error {
 func (w *writer) awaitCommits(ctx context.Context) error {
 	return cluster.Poll(ctx, "background commits", func() error {
 		locks, err := released.ScanLocks(ctx, w.txn.KV)
-		if at := slices.IndexFunc(locks, func(lock released.Lock) bool { return lock.TTL != abandonedTTL }); at >= 0 {
+		// A store adds a pipelined transaction's age to its TTL.
+		alive := func(lock released.Lock) bool {
+			return lock.TTL != abandonedTTL && !strings.Contains(lock.Key, "-flushed")
+		}
+		if at := slices.IndexFunc(locks, alive); at >= 0 {
 			return fmt.Errorf("%+v", locks[at])
 		}
 		return err
