@@ -78,8 +78,11 @@ absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
 
 absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring) {
   if (!std::exchange(indexed_, true)) IndexExistingFiles();
-  const uint64_t sequence = db_->GetLatestSequenceNumber();
-  const bool idle = std::exchange(sequence_, sequence) == sequence;
+  sequence_ = db_->GetLatestSequenceNumber();
+  // Locks do not count, because PD rewrites that of an open transaction each second.
+  const std::string& counted = rocksdb::DB::Properties::kNumEntriesActiveMemTable;
+  const uint64_t entries = Property(Cf::kDefault, counted) + Property(Cf::kWrite, counted);
+  const bool idle = std::exchange(memtable_entries_, entries) == entries;
   // Without compactions, our flushes would pile up in level 0.
   const bool may_flush = std::ranges::none_of(
       kAllCfs, [&](Cf cf) { return db_->GetOptions(Handle(cf)).disable_auto_compactions; });

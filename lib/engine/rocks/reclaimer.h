@@ -88,6 +88,7 @@ class Reclaimer {
   bool indexed_ = false;
   std::vector<GarbageIndex::File> pass_;     // What is left of this pass.
   uint64_t sequence_ = 0;                    // RocksDB's, when the last pass began.
+  uint64_t memtable_entries_ = 0;            // Of values and versions, at the same moment.
   std::optional<uint64_t> unflushed_since_;  // When garbage was first seen in memtables.
 };
 
