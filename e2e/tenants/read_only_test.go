@@ -47,8 +47,12 @@ func TestAReadOnlyGrantReadsAndWatches(t *testing.T) {
 func TestNoStoreMethodLetsAReaderChangeData(t *testing.T) {
 	t.Parallel()
 	c := startEnforcing(t, steadyRegions(1))
-	reader := grant(t, c, "reader", `{"prefixes": ["a/"], "raw_prefixes": ["x/"], "read_only": true}`)
 	require.NoError(t, commitValue(t, txnAs(t, c, c.Member()), "old", "a/k"))
+	cluster.Await(t, "PD to record transactional keys, which moves the bounds of raw grants", func() bool {
+		var kinds struct{ Txn bool }
+		return c.Admin("GET", "/pd/api/v1/cluster/key-kinds", "", &kinds) == nil && kinds.Txn
+	})
+	reader := grant(t, c, "reader", `{"prefixes": ["a/"], "raw_prefixes": ["x/"], "read_only": true}`)
 	require.NoError(t, rawAs(t, c, c.Member()).Put(guard(t), []byte("x/k"), []byte("old")))
 	txn, raw := aimAt(t, c, "a/k", false), aimAt(t, c, "x/k", true)
 	admin := reflect.ValueOf(tikvpb.NewTikvClient(dial(t, c.Member(), txn.leader)))

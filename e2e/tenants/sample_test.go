@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"e2e/process/cluster"
@@ -22,7 +23,7 @@ func writeSample(t *testing.T) {
 		admin.does("keyspace create "+name, "access grant "+name+" --etcd-prefix shared/ --keyspace "+name)
 		admin.as(name).does("txn put k apple --keyspace " + name)
 	}
-	admin.does("keyspace disable paused", "access revoke revoked")
+	admin.does("keyspace disable paused", "access revoke revoked", "access grant reader --read-only --keyspace shop")
 	_, err := etcdAs(t, admin.as("shop").who, c.PDs[0]).Grant(guard(t), 3600)
 	require.NoError(t, err)
 	c.Kill()
@@ -48,6 +49,10 @@ func TestSamples(t *testing.T) {
 			paused.isRefused("txn get k --keyspace paused", "(?i)disabled")
 			require.Len(t, shop.leases(), 1)
 			require.Empty(t, paused.leases())
+			if !strings.Contains(archive, "format-8") {
+				admin.as("reader").prints("txn get k --keyspace shop", "apple")
+				admin.as("reader").isRefused("txn put k pear --keyspace shop", "read-only")
+			}
 		})
 	}
 }
