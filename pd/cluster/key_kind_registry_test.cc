@@ -94,6 +94,7 @@ TEST_F(KeyKindsTest, OnlyATransactionalClientMakesLookupsWaitAndNotForEver) {
   }
   EXPECT_TRUE(Waits(EncodeMemcomparable("alice")));
   EXPECT_TRUE(Waits(""));
+  EXPECT_TRUE(Waits(EncodeMemcomparable("")));
   EXPECT_FALSE(Waits("alice"));
   EXPECT_EQ(RecordedKeyKinds(cluster_.get()), 0U);
   sim_.RunFor(seconds(21));

@@ -24,7 +24,9 @@ bool LookupGuard::MustWait(std::string_view key, std::span<const RegionPtr> foun
   constexpr int64_t kClientPresenceMs = 60'000;
   constexpr int kMaxRepairsPerLookup = 16;
   const auto is_raw = [](const RegionPtr& r) { return r != nullptr && HasRawBoundary(*r); };
-  if (!IsDecodable(key) || std::ranges::none_of(found, is_raw)) return false;
+  // client-go starts a scan of all keys at the encoding of the empty one.
+  const bool may_be_txn_client = key.empty() || IsEncodedKey(key, 0);
+  if (!may_be_txn_client || std::ranges::none_of(found, is_raw)) return false;
 
   const LockedState state = leader_->Lock();
   if (leader_->term() == 0 || state->format < kKeyKindsFormat || state->api_v2() ||
