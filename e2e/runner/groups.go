@@ -146,6 +146,7 @@ var basicGroups = []Group{{
 		"mvcc: a rollback record hides the value below it",
 		"txn: a prewrite ignores newer commits",
 		"locks: reads do not raise max_ts",
+		"careless: a two-phase lock has no floor",
 		"gc: drops the last put like a delete",
 		"placement: no split at a rule's boundary")}},
 }, {
@@ -211,7 +212,7 @@ var processGroups = []Group{{
 		pd("ha", "-test.parallel=3"),
 	},
 }, {
-	Name: "tenants", About: "access control, keyspaces, rate limits and storage quotas", Minutes: 4, ColdMinutes: 1,
+	Name: "tenants", About: "access control, keyspaces, rate limits and storage quotas", Minutes: 6, ColdMinutes: 1,
 	Paths: tenantPaths, Targets: servers,
 	Suites: []Suite{{Name: "tenants", Packages: "tenants", Args: bin + "-test.parallel=3", Load: Alone}},
 }, {

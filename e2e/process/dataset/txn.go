@@ -26,6 +26,10 @@ type Txn struct {
 // NewTxn connects to the PD members at the comma-separated addresses.
 func NewTxn(pdAddrs string, api kvrpcpb.APIVersion) (*Txn, error) {
 	client, err := txnkv.NewClient(strings.Split(pdAddrs, ","), txnkv.WithAPIVersion(api))
+	// On a busy machine, a new PD client may cancel its own first request for a timestamp.
+	if err != nil && strings.Contains(err.Error(), context.Canceled.Error()) {
+		client, err = txnkv.NewClient(strings.Split(pdAddrs, ","), txnkv.WithAPIVersion(api))
+	}
 	if err != nil {
 		return nil, err
 	}
