@@ -12,6 +12,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+	"github.com/tikv/client-go/v2/rawkv"
 	"github.com/tikv/client-go/v2/util/codec"
 
 	"e2e/process/cluster"
@@ -159,6 +160,23 @@ func TestKindsFirstTransactionOfARawCluster(t *testing.T) {
 	for _, table := range raw {
 		s.holds(table, s.raw())
 	}
+}
+
+func TestKindsRawDeletesSpareTheRecordsOfTransactions(t *testing.T) {
+	t.Parallel()
+	s := single(t, "")
+	s.ctl("txn", "put", "alice", "90")
+	s.ctl("raw", "put", "--cf", "write", "zeta", "raw")
+	raw, versions := s.raw().KV, rawkv.SetColumnFamily("write")
+	keys, _, err := raw.Scan(s.ctx, []byte("a"), []byte("b"), 1, versions)
+	must(t, err)
+	require.Len(t, keys, 1)
+	require.ErrorContains(t, raw.Delete(s.ctx, keys[0], versions), "of a transaction")
+	require.ErrorContains(t, raw.Put(s.ctx, keys[0], []byte("forged"), versions), "of a transaction")
+	require.ErrorContains(t, raw.DeleteRange(s.ctx, []byte("a"), []byte("b"), versions), "of a transaction")
+	must(t, raw.DeleteRange(s.ctx, []byte("z"), []byte("zz"), versions))
+	contains(t, s.ctl("txn", "get", "alice"), "90")
+	s.refuses("does not exist", "raw", "get", "--cf", "write", "zeta")
 }
 
 func TestKindsAreFoundInOlderData(t *testing.T) {

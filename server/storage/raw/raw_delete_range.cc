@@ -1,4 +1,4 @@
-// How RawStorage deletes a range.  Under API V1, the long values of transactions in it must stay.
+// How RawStorage deletes a range.  Under API V1, what transactions have in it must stay.
 #include <optional>
 #include <string>
 #include <utility>
@@ -34,7 +34,23 @@ void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_na
   }
   WriteCommand command;
   command.DeleteRange(cf, range.start, range.end);
-  Write(header, std::move(command), {}, false, std::move(done));
+  if (codec_.version() != ApiVersion::kV1) {
+    return Write(header, std::move(command), {}, false, std::move(done));
+  }
+  RequestHeader at_leader = header;
+  at_leader.replica_read = at_leader.stale_read = false;
+  reads_->Read<RangeDeletionStep>(
+      at_leader, ReadMode::kSnapshot, false,
+      [cf, range](const RegionView& view, ReadTurn*) -> RangeDeletionStep {
+        const absl::StatusOr<bool> found = HasTxnRecords(view, cf, range.start, range.end);
+        if (!found.ok()) return {StorageError::Engine(found.status())};
+        return {*found ? StorageError::KeyOfTxnValue() : StorageError()};
+      },
+      [this, header, command = std::move(command),
+       done = std::move(done)](RangeDeletionStep checked) mutable {
+        if (checked.error) return std::move(done)(std::move(checked.error));
+        Write(header, std::move(command), {}, false, std::move(done));
+      });
 }
 
 void RawStorage::DeleteAroundTxnValues(RequestHeader header, RawRange range,

@@ -39,6 +39,12 @@ bool Overlap(std::vector<RawRange> ranges) {
   return false;
 }
 
+// Under API V1, such a key would change or forge a lock or a write record.
+StorageError RefuseTxnRecord(ApiVersion version, engine::Cf cf, std::string_view key) {
+  const bool refused = version == ApiVersion::kV1 && IsTxnRecord(cf, key);
+  return refused ? StorageError::KeyOfTxnValue() : StorageError();
+}
+
 StorageError RefuseTxnValues(const RegionView& view, const std::vector<std::string>& keys) {
   TxnValueFinder txn_values(&view);
   for (const std::string& key : keys) {
@@ -198,6 +204,9 @@ void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
   std::vector<std::string> suspects;
   for (const RawPair& pair : pairs) {
     if (StorageError e = limits_.CheckKey(pair.key)) return std::move(done)(std::move(e));
+    if (StorageError e = RefuseTxnRecord(codec_.version(), cf, pair.key)) {
+      return std::move(done)(std::move(e));
+    }
     if (StorageError e = CheckTtl(pair.ttl_seconds)) return std::move(done)(std::move(e));
     if (codec_.ttl_enabled()) {
       command.Put(cf, codec_.Key(pair.key), codec_.Value(pair.value, ExpiryOf(pair.ttl_seconds)));
@@ -220,6 +229,9 @@ void RawStorage::Delete(const RequestHeader& header, std::string_view cf_name,
   std::vector<std::string> suspects;
   for (std::string_view key : keys) {
     if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
+    if (StorageError e = RefuseTxnRecord(codec_.version(), cf, key)) {
+      return std::move(done)(std::move(e));
+    }
     command.Delete(cf, codec_.Key(key));
     if (MayBeTxnValue(cf, key)) suspects.emplace_back(key);
   }
@@ -331,6 +343,7 @@ void RawStorage::SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap
     Present present;
     present.got = GetFrom(view, cf, stored, turn);
     present.error = std::move(present.got.error);
+    if (!present.error) present.error = RefuseTxnRecord(codec_.version(), cf, stored);
     if (suspect && !present.error) present.error = RefuseTxnValues(view, {stored});
     present.term = view.term();
     return present;

@@ -202,8 +202,17 @@ TEST(RawStorageV1Test, WritesSpareTheValuesOfTransactions) {
   for (const auto& keys : {values, raw}) {
     for (const std::string& key : keys) EXPECT_FALSE(store.Put(key, "v"));
   }
-  EXPECT_FALSE(store.Put(version("b", 7), write.Encode(), 0, "write"));
-  EXPECT_FALSE(store.Put(EncodeMemcomparable("c"), lock.Encode(), 0, "lock"));
+  engine::WriteBatch records;
+  records.Put(engine::Cf::kWrite, DataKey(version("b", 7)), write.Encode());
+  records.Put(engine::Cf::kLock, DataKey(EncodeMemcomparable("c")), lock.Encode());
+  ASSERT_TRUE(store.engine.kv().Write(&records).ok());
+  EXPECT_EQ(store.Put(version("b", 7), "", 0, "write").name(), "KeyOfTxnValue");
+  EXPECT_EQ(store.Put(EncodeMemcomparable("d"), "", 0, "lock").name(), "KeyOfTxnValue");
+  for (const char* cf : {"write", "lock"}) {
+    const auto error = store.Wait<StorageError>(
+        [&](auto done) { store.raw.DeleteRange({}, cf, "", "", std::move(done)); });
+    EXPECT_EQ(error.name(), "KeyOfTxnValue");
+  }
   for (const std::string& key : values) {
     EXPECT_EQ(store.Put(key, "other").name(), "KeyOfTxnValue");
     EXPECT_EQ(store.Delete({"a", key}).name(), "KeyOfTxnValue");

@@ -83,7 +83,7 @@ StorageError StorageError::KeyKindRefused(bool raw) {
 
 StorageError StorageError::KeyOfTxnValue() {
   return {"KeyOfTxnValue",
-          "this key holds a value of a transaction, so a raw write may not change it"};
+          "a key holds a record or value of a transaction, so a raw write may not change it"};
 }
 
 StorageError StorageError::ResultTooLarge(size_t limit) {
