@@ -266,6 +266,9 @@ std::optional<cdcpb::Error> ChangeFeed::CheckProgress(Subscription* s, Monotonic
     return std::nullopt;
   // UnsafeDestroyRange removes locks past Raft, and those beyond the budget are not followed.
   const LockSet::Lock lock = s->locks.Limiting(*deps_.pushed);
+  if (lock.stands_for_others && now - s->resolved_at > 5s) {
+    return Busy("the region's locks must be read again");
+  }
   std::string stored;
   deps_.engine->Get(engine::Cf::kLock, lock.data_key, &stored).IgnoreError();
   const LockSummary found = LockRecord::Peek(stored).value_or(LockSummary());

@@ -90,7 +90,9 @@ uint64_t LockSet::Limit(const PushedTransactions& pushed) const { return Lowest(
 LockSet::Lock LockSet::Limiting(const PushedTransactions& pushed) const {
   const auto txn = Lowest(pushed).second;
   CHECK(txn != by_txn_.end());
-  if (txn->second.tracked == 0) return {txn->second.untracked, txn->first.start_ts};
+  if (txn->second.tracked == 0) {
+    return {txn->second.untracked, txn->first.start_ts, txn->first == rest_};
+  }
   return {std::ranges::find(by_key_, txn->first, &ByKey::value_type::second)->first,
           txn->first.start_ts};
 }

@@ -46,6 +46,7 @@ class LockSet {
   struct Lock {
     std::string data_key;
     uint64_t start_ts = 0;
+    bool stands_for_others = false;  // Then no push moves the limit.
   };
 
   explicit LockSet(MemoryBudget* budget) : budget_(*budget) {}

@@ -51,6 +51,7 @@ TEST(LockSetTest, TheOldestOfManyTransactionsBeyondTheBudgetHolds) {
   for (uint64_t ts = 30; ts > 10; --ts) Lock(&locks, "z" + std::to_string(ts), ts);
   EXPECT_EQ(locks.Limit(kNonePushed), 11U);
   EXPECT_EQ(locks.Limiting(kNonePushed).data_key, "z11");
+  EXPECT_TRUE(locks.Limiting(kNonePushed).stands_for_others);
 }
 
 TEST(LockSetTest, ALargeTransactionIsPushedAndLeavesRoomForOthers) {
