@@ -24,7 +24,7 @@ template <class Response>
 bool IsWithheld(Cluster* cluster, std::string_view key, std::span<const RegionPtr> found,
                 const Reply<Response>& reply, bool reverse = false) {
   const auto is_raw = [](const RegionPtr& r) { return r != nullptr && HasRawBoundary(*r); };
-  if (!IsDecodable(key) || std::ranges::none_of(found, is_raw)) return false;
+  if (std::ranges::none_of(found, is_raw)) return false;
   const rpc::CallContext call = reply.context();
   const bool rounds = FormatOfCaller(call.Find("user-agent").value_or("")) >= kKeyKindsFormat;
   return (reverse || !rounds) && cluster->lookups().MustWait(key, found);

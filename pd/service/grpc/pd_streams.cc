@@ -213,7 +213,8 @@ class QueryStream : public rpc::StreamHandler {
     std::map<const RegionInfo*, bool> waits;  // So that a region costs the lock only once.
     for (int i = 0; i < keys.size(); ++i) {
       RegionPtr& region = (*found)[i];
-      if (region == nullptr || !IsDecodable(keys[i]) || !HasRawBoundary(*region)) continue;
+      if (region == nullptr || !HasRawBoundary(*region)) continue;
+      if (!keys[i].empty() && !IsEncodedKey(keys[i], 0)) continue;  // A raw client asks.
       const auto [it, first] = waits.try_emplace(region.get());
       if (first) it->second = cluster_->lookups().MustWait(keys[i], {&region, 1});
       if (it->second) region = nullptr;
