@@ -24,8 +24,8 @@ class LookupGuard {
   LookupGuard(Leadership* leader, OperatorDispatcher* dispatcher)
       : leader_(leader), dispatcher_(dispatcher) {}
 
-  // Whether to withhold what a lookup of `key` has found, for now.  Null regions are skipped.
-  // Takes the lock only if the key is decodable and some boundary is not.
+  // Whether the answer to a lookup of `key` must wait for a repair.  Null regions are skipped.
+  // Takes the lock only if the key is empty or encoded, and some boundary is not decodable.
   bool MustWait(std::string_view key, std::span<const RegionPtr> found);
   // Runs `retry` on the executor after a short pause.  If too many wait, it runs now with false.
   void Pause(Callback<bool> retry);
