@@ -66,6 +66,15 @@ func startEnforcing(t *testing.T, o cluster.Options) *cluster.Cluster {
 	return c
 }
 
+// startMixed is startEnforcing for grants of both kinds.  The first transaction would otherwise make PD move the
+// boundaries of raw prefixes, at any moment.
+func startMixed(t *testing.T, o cluster.Options) *cluster.Cluster {
+	t.Helper()
+	c := startEnforcing(t, o)
+	require.NoError(t, c.Admin("POST", "/pd/api/v1/cluster/key-kinds/txn", "", nil))
+	return c
+}
+
 func grant(t *testing.T, c *cluster.Cluster, name, json string) cluster.Identity {
 	t.Helper()
 	who, err := c.Grant(guard(t), name, json)

@@ -46,7 +46,7 @@ func TestAReadOnlyGrantReadsAndWatches(t *testing.T) {
 
 func TestNoStoreMethodLetsAReaderChangeData(t *testing.T) {
 	t.Parallel()
-	c := startEnforcing(t, steadyRegions(1))
+	c := startMixed(t, steadyRegions(1))
 	require.NoError(t, commitValue(t, txnAs(t, c, c.Member()), "old", "a/k"))
 	cluster.Await(t, "PD to record transactional keys, which moves the bounds of raw grants", func() bool {
 		var kinds struct{ Txn bool }

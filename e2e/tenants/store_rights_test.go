@@ -48,7 +48,7 @@ func (a aim) callEverything(ctx context.Context, t *testing.T, conn *grpc.Client
 // The calls include those that reach beyond one region, and each claims to be forwarded for a member.
 func TestNoStoreMethodReachesAnotherTenant(t *testing.T) {
 	t.Parallel()
-	c := startEnforcing(t, steadyRegions(2))
+	c := startMixed(t, steadyRegions(2))
 	owner := grant(t, c, "owner", `{"prefixes": ["b/"], "raw_prefixes": ["y/"]}`)
 	other := grant(t, c, "other", `{"prefixes": ["a/"], "raw_prefixes": ["x/"]}`)
 	stranger, err := c.NewIdentity("stranger")
@@ -102,7 +102,7 @@ var forMonitors = regexp.MustCompile(`(GetMetrics|GetMode|GetRegionProperties|Ge
 
 func TestATenantsRequestsCannotLeadOthersOutOfItsGrant(t *testing.T) {
 	t.Parallel()
-	c := startEnforcing(t, steadyRegions(1))
+	c := startMixed(t, steadyRegions(1))
 	app := grant(t, c, "app", `{"prefixes": ["a/", "c/"], "raw_prefixes": ["x/"]}`)
 	own, foreign, ctx := aimAt(t, c, "a/k", false), aimAt(t, c, "b/k", false), guard(t)
 	store := tikvpb.NewTikvClient(dial(t, app, own.leader))
