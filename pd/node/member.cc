@@ -140,6 +140,7 @@ absl::Status Member::Impl::CreateStore() {
   tso::AllocatorOptions tso_options;
   tso_options.update_interval = options.config.tso_update_physical_interval;
   tso_options.oracle.window_ms = options.config.tso_save_interval / milliseconds(1);
+  tso_options.oracle.gap = options.timestamp_gap;
   tso = std::make_unique<tso::Allocator>(tso_options, ports.clock, ports.tso, store.get());
   RegisterNodeMetrics(ports.registry, store.get(), tso.get(), ports.clock);
   return absl::OkStatus();

@@ -54,6 +54,7 @@ struct MemberOptions {
   uint64_t keep_log_entries = 5'000;  // For members that lag behind.
   uint64_t seed = 0;
   PatrolTimes patrol;
+  int64_t timestamp_gap = 255;  // See tso::OracleOptions.
 };
 
 // The machine; all outlive the member.

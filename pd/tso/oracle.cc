@@ -77,7 +77,8 @@ std::optional<int64_t> Oracle::Tick(int64_t now_ms, int64_t elapsed_ms) {
 absl::StatusOr<Timestamp> Oracle::Generate(uint32_t count) {
   if (count == 0) return Unknown("tso count should be positive");
   if (!serving_) return Unavailable("not leader: timestamps are not served yet");
-  const bool next_ms = logical_ + static_cast<int64_t>(count) >= kMaxLogical;
+  const int64_t taken = GapBefore(count) + count;
+  const bool next_ms = logical_ + taken >= kMaxLogical;
   const int64_t ahead_ms = physical_ms_ + (next_ms ? 1 : 0) - followed_ms_;
   const bool too_far = ahead_ms > 0 && ahead_ms > MostAheadMs(count);
   if (count >= kMaxLogical || too_far || (next_ms && !MoveTo(physical_ms_ + 1))) {
@@ -86,8 +87,17 @@ absl::StatusOr<Timestamp> Oracle::Generate(uint32_t count) {
         "timestamps exceeded",
         kMaxLogical);
   }
-  logical_ += count;
+  logical_ += taken;
   return current();
+}
+
+// Gaps may use up the milliseconds between two ticks, but never make a request fail.  A standby has
+// few timestamps to give, and no transactions.
+int64_t Oracle::GapBefore(uint32_t count) const {
+  const int64_t most_ahead_ms = std::min<int64_t>(25, options_.window_ms / kLogicalBits);
+  const bool plentiful = !held_ms_ && physical_ms_ - followed_ms_ < most_ahead_ms &&
+                         physical_ms_ + most_ahead_ms + kGuardMs < bound_ms_;
+  return plentiful && options_.gap + count < kMaxLogical ? options_.gap : 0;
 }
 
 // From the whole window for a single timestamp down to an eighteenth for a whole millisecond's.

@@ -7,6 +7,9 @@
 // A millisecond holds 262,143 timestamps.  When they are used up the time moves on at once, ahead
 // of the clock, but by no more than a window; then only as many are handed out as time passes for.
 // The more a request takes, the earlier it is refused, so that the others can go on.
+//
+// While timestamps are plentiful, answers have gaps between them.  A client that counts on from a
+// timestamp, or makes one from its clock, then does not get the start of another's transaction.
 #pragma once
 
 #include <absl/status/status.h>
@@ -19,9 +22,10 @@
 
 namespace tikv::pd::tso {
 
-// How far ahead a bound is saved, and how far a reset may jump.
+// How far ahead a bound is saved, and how densely timestamps are handed out.
 struct OracleOptions {
   int64_t window_ms = 3'000;  // How far ahead a bound is saved.
+  int64_t gap = 0;            // So many timestamps are left out before each answer.
 };
 
 // Not thread-safe.  Times are Unix milliseconds; the wall clock may jump either way.
@@ -67,6 +71,7 @@ class Oracle {
   int64_t WindowMs() const;
   bool MoveTo(int64_t physical_ms);
   int64_t MostAheadMs(uint32_t count) const;
+  int64_t GapBefore(uint32_t count) const;
 
   const OracleOptions options_;
   bool serving_ = false;

@@ -209,5 +209,28 @@ TEST_F(OracleTest, AHeldTimeIgnoresTheClockUntilItIsReleased) {
   EXPECT_GE(hold(std::nullopt), kLater);
 }
 
+TEST(OracleGapTest, CountingOnFindsNobodysTimestampUntilAFloodUsesTheGapsUp) {
+  Oracle oracle({.gap = 255});
+  oracle.OnSaved(oracle.Begin(kNow, 0));
+  uint64_t last = Timestamp{kNow, 0}.Compose();
+  for (uint32_t i = 0; i < 20'000; ++i) {
+    const uint32_t count = 1 + i % 5;
+    const Timestamp first = Timestamp::Decompose(oracle.Generate(count)->Compose() - count + 1);
+    ASSERT_GT(first.Compose(), last + 255);
+    ASSERT_GT(first.logical, 255) << "a clock gives the logical part 0";
+    last = oracle.current().Compose();
+  }
+  for (int i = 0; i < 1'000'000; ++i) ASSERT_TRUE(oracle.Generate(1).ok());
+  EXPECT_LE(oracle.current().physical, kNow + 30);
+  ASSERT_TRUE(oracle.Generate(kMaxLogical - 1).ok());
+}
+
+TEST(OracleGapTest, AStandbyLeavesNone) {
+  Oracle oracle({.gap = 255});
+  oracle.Hold(kNow, kNow);
+  oracle.OnSaved(oracle.Begin(kNow, 0));
+  EXPECT_EQ(oracle.Generate(1)->logical, 1);
+}
+
 }  // namespace
 }  // namespace tikv::pd::tso

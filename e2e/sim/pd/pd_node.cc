@@ -106,6 +106,8 @@ absl::Status PdNode::Process::CreateMember() {
   member_options.keep_log_entries = options.keep_log_entries;
   member_options.seed = seed;
   member_options.patrol = options.patrol;
+  member_options.timestamp_gap =
+      0;  // As under a flood.  Starts and commits then coincide more often.
   pd::MemberPorts ports;
   ports.clock = machine.clock();
   ports.fs = node->disk_;
