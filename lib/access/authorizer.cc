@@ -193,7 +193,9 @@ void Authorizer::Guard(http::Router* router) {
                    http::Request request, http::Responder responder) {
       const Caller caller = Identify(request);
       if (absl::Status s = Check(caller, action, audience); !s.ok()) {
-        return responder.Send(http::Response::Text(403, fmt::format("{}\n", Message(s))));
+        http::Response refusal = http::Response::Text(403, fmt::format("{}\n", Message(s)));
+        if (caller.rights == nullptr) refusal.headers.emplace_back("Connection", "close");
+        return responder.Send(std::move(refusal));
       }
       if (enabled() && audience == Audience::kAdminChange) {
         audit_.Change(caller, action, ParametersOf(request));

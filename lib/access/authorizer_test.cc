@@ -47,6 +47,17 @@ TEST_F(AuthorizerTest, AnUnlistedRouteIsReportedAndLeftToAdministrators) {
   EXPECT_THAT(lines_.back(), HasSubstr("name=ops"));
 }
 
+TEST_F(AuthorizerTest, RefusingANameWithoutAGrantEndsItsConnection) {
+  for (const std::string name : {"app", "revoked"}) {
+    http::Response reply;
+    router_.Route({.method = "GET", .target = "/metrics", .certificate_name = name},
+                  http::Responder([&](const http::Response& sent) { reply = sent; }));
+    EXPECT_EQ(reply.status, 403);
+    EXPECT_EQ(std::ranges::count(reply.headers, http::Headers::value_type("Connection", "close")),
+              name == "app" ? 0 : 1);
+  }
+}
+
 TEST_F(AuthorizerTest, OnlyMembersSpeakForOthers) {
   EXPECT_EQ(Get("/metrics", "app", {CallerHeader("ops")}), 403);
   EXPECT_EQ(Get("/metrics", "member", {CallerHeader("ops")}), 200);

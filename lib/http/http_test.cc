@@ -100,6 +100,9 @@ class HttpTest : public ::testing::Test {
   void SetUp() override {
     router_.Handle("GET", "/hello",
                    [](Request, Responder r) { r.Send(Response::Text(200, "hello")); });
+    router_.Handle("GET", "/goodbye", [](Request, Responder r) {
+      r.Send({200, {{"Connection", "close"}}, "goodbye"});
+    });
     router_.Handle("POST", "/echo",
                    [](Request q, Responder r) { r.Send(Response::Json(201, q.body)); });
     router_.Handle("GET", "/store/{id}/label/{key}", [](Request q, Responder r) {
@@ -216,6 +219,14 @@ TEST_F(HttpTest, KeepsConnectionsAlive) {
   std::string both = wire.ReadAll();
   EXPECT_NE(both.find("hello"), std::string::npos);
   EXPECT_TRUE(both.ends_with("later")) << both;
+}
+
+TEST_F(HttpTest, AHandlerCanEndTheConnection) {
+  Wire wire(port_);
+  wire.Say("GET /goodbye HTTP/1.1\r\nHost: x\r\n\r\nGET /hello HTTP/1.1\r\nHost: x\r\n\r\n");
+  const std::string answer = wire.ReadAll();
+  EXPECT_NE(answer.find("Connection: close\r\n"), std::string::npos);
+  EXPECT_TRUE(answer.ends_with("goodbye")) << answer;
 }
 
 TEST_F(HttpTest, TheClientJoinsChunks) {

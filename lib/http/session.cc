@@ -92,6 +92,8 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   void SendWhole(Response response) {
     if (closed_ || answering_) return;
     answering_ = true;
+    if (std::erase(response.headers, Headers::value_type("Connection", "close")) > 0)
+      keep_alive_ = false;
     std::string out = Head(response.status, response.headers);
     const bool bodyless = response.status == 204 || response.status == 304;
     if (!bodyless) AppendHeader("Content-Length", fmt::format("{}", response.body.size()), &out);
