@@ -8,7 +8,7 @@ namespace tikv::server::cdc {
 
 void Inbox::Watch(RegionId region) {
   const MutexLock lock(&mutex_);
-  watched_.emplace(region.value, 0);
+  watched_.try_emplace(region.value);
   watching_ = true;
 }
 
@@ -43,13 +43,13 @@ void Inbox::Add(RegionEvent event, std::string_view commands) {
     const auto watched = watched_.find(event.region.value);
     if (watched == watched_.end()) return;
     if (!event.change) {
-      if (watched->second == next_take_) return;
-      event.overflowed = bytes_ > limit_ || BUGGIFY("cdc: the inbox overflows");
-      if (event.overflowed) {
-        watched->second = next_take_;
-      } else {
-        event.commands = commands;
-      }
+      Usage& usage = watched->second;
+      if (usage.take != next_take_) usage = {.take = next_take_};
+      if (usage.overflowed) return;
+      usage.bytes += sizeof event + commands.size();
+      const bool has_room = bytes_ <= limit_ || usage.bytes <= limit_ / watched_.size();
+      event.overflowed = usage.overflowed = !has_room || BUGGIFY("cdc: the inbox overflows");
+      if (!event.overflowed) event.commands = commands;
     }
     bytes_ += sizeof event + event.commands.size();
     events_.push_back(std::move(event));

@@ -23,8 +23,9 @@ struct RegionEvent {
   std::string commands;  // They are in the engine.  Empty for an import.
 };
 
-// Never makes the raftstore wait: commands beyond the limit are dropped.  While nothing is watched,
-// an entry costs one atomic load.  Thread-safe.
+// Never makes the raftstore wait: commands beyond the limit are dropped.  Only a region that has
+// used its share of the limit loses any, so a flood in one does not end the watches of others.
+// While nothing is watched, an entry costs one atomic load.  Thread-safe.
 class Inbox final : public RegionObserver {
  public:
   // `on_first` is called, on any thread, when an event comes to an empty inbox.
@@ -41,14 +42,20 @@ class Inbox final : public RegionObserver {
   void OnReplicaChanged(RegionId region, ReplicaChange change) override;
 
  private:
+  // What a watched region has added before one Take.
+  struct Usage {
+    uint64_t take = 0;
+    size_t bytes = 0;
+    bool overflowed = false;
+  };
+
   void Add(RegionEvent event, std::string_view commands);
 
   const std::function<void()> on_first_;
   std::atomic<size_t> limit_{0};
   std::atomic<bool> watching_{false};
   Mutex mutex_;
-  // For each watched region, the Take before which it last overflowed.
-  absl::flat_hash_map<uint64_t, uint64_t> watched_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<uint64_t, Usage> watched_ ABSL_GUARDED_BY(mutex_);
   uint64_t next_take_ ABSL_GUARDED_BY(mutex_) = 1;
   std::vector<RegionEvent> events_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;

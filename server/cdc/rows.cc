@@ -4,7 +4,7 @@
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
 #include "server/codec/timestamp.h"
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 
 namespace tikv::server::cdc {
 namespace {

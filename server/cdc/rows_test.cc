@@ -6,8 +6,8 @@
 #include "lib/engine/rocks/testing/rocks_fixture.h"
 #include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
-#include "server/storage/gc/version_summary.h"
 #include "server/storage/mvcc/txn_key.h"
+#include "server/storage/mvcc/version_summary.h"
 
 namespace tikv::server::cdc {
 namespace {

@@ -112,6 +112,10 @@ void LockWaits::Enqueue(LockWaiter arrived) {
     --count_;
     return std::move(arrived.done)(LockChangedHands());
   }
+  if (!arrived.tenant.empty() &&
+      ++waiters_by_tenant_[std::string(arrived.tenant)] > kMaxWaitersOfTenant) {
+    arrived.patience = Duration(0);
+  }
   const auto queue = queues_.try_emplace(arrived.key).first;
   const std::pair place(arrived.start_ts, ++serial_);
   const auto it =
@@ -220,6 +224,10 @@ void LockWaits::End(Queues::iterator queue, Waiters::iterator it, WaitEnd end) {
     strand_->Cancel(queue->second.timer);
     EndReservation(queue->first);
     queues_.erase(queue);
+  }
+  if (const std::string tenant(waiting.waiter.tenant);
+      !tenant.empty() && --waiters_by_tenant_[tenant] == 0) {
+    waiters_by_tenant_.erase(tenant);
   }
   waiters_.Set(static_cast<double>(--count_));
   seconds_.Observe(clock_->Now() - waiting.since);

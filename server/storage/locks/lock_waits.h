@@ -52,6 +52,7 @@ struct LockWaiter {
 class LockWaits {
  public:
   static constexpr size_t kMaxWaiters = 50'000;  // Beyond, the time of a wait is over at once.
+  static constexpr size_t kMaxWaitersOfTenant = kMaxWaiters / 8;  // Likewise.
   // Tells whoever has the cluster's WaitForGraph, or fails to; called on the strand.
   using Detector = std::function<void(deadlock::DeadlockRequest)>;
 
@@ -113,6 +114,7 @@ class LockWaits {
   Sharded<Reservations> reserved_;  // By the key's hash.
   // On the strand.
   Queues queues_;
+  std::map<std::string, size_t> waiters_by_tenant_;
   uint64_t serial_ = 0;
 
   metrics::Family<metrics::Counter>& tasks_;

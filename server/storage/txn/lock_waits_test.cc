@@ -100,5 +100,29 @@ TEST_F(LockWaitsTest, NoDeadlockIsFoundWithTheFormerHolder) {
   EXPECT_EQ(replies[2]->value().errors(0).locked().lock_version(), 11) << "the present holder";
 }
 
+TEST_F(LockWaitsTest, OneTenantGetsOnlyItsShareOfTheWaits) {
+  std::map<std::string_view, size_t> ended;
+  const auto wait = [&](std::string_view tenant, size_t count) {
+    for (size_t i = 0; i < count; ++i) {
+      storage_.waits().Wait({.key = "hot",
+                             .start_ts = 11 + i,
+                             .holders = {10},
+                             .holds_locks = false,
+                             .patience = seconds(1),
+                             .tenant = tenant,
+                             .done = [&ended, tenant](const WaitEnd&) { ++ended[tenant]; }});
+    }
+    scheduler_.RunFor(milliseconds(1));
+  };
+  for (int round = 0; round < 2; ++round) {
+    ended.clear();
+    wait("greedy", LockWaits::kMaxWaitersOfTenant + 5);
+    wait("modest", 1);
+    EXPECT_EQ(ended["greedy"], 5U);
+    EXPECT_EQ(ended["modest"], 0U);
+    scheduler_.RunFor(seconds(2));
+  }
+}
+
 }  // namespace
 }  // namespace tikv::server::txn_testing
