@@ -141,6 +141,8 @@ void OldTransactions::OnVisited(const Key& key, const Finding& finding, Monotoni
   txn.ended |= finding.ended;
   const bool same_locks =
       finding.ended && std::exchange(entry.swept_from, *txn.keys.begin()) == *txn.keys.begin();
+  if (same_locks && finding.status.ok())
+    txn.error = "a store still reports the locks that were removed";
   entry.fruitless =
       !finding.status.ok() || same_locks ? std::min(entry.fruitless + 1, kMaxFruitless) : 0;
   const bool urgent = txn.writes || txn.ended || txn.doomed;
