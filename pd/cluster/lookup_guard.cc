@@ -20,13 +20,14 @@ bool SplitHelps(const RegionInfo& region) {
 
 }  // namespace
 
+// client-go starts a scan of all keys at the encoding of the empty one.
+bool LookupGuard::MayBeTxnKey(std::string_view key) { return key.empty() || IsEncodedKey(key, 0); }
+
 bool LookupGuard::MustWait(std::string_view key, std::span<const RegionPtr> found) {
   constexpr int64_t kClientPresenceMs = 60'000;
   constexpr int kMaxRepairsPerLookup = 16;
   const auto is_raw = [](const RegionPtr& r) { return r != nullptr && HasRawBoundary(*r); };
-  // client-go starts a scan of all keys at the encoding of the empty one.
-  const bool may_be_txn_client = key.empty() || IsEncodedKey(key, 0);
-  if (!may_be_txn_client || std::ranges::none_of(found, is_raw)) return false;
+  if (!MayBeTxnKey(key) || std::ranges::none_of(found, is_raw)) return false;
 
   const LockedState state = leader_->Lock();
   if (leader_->term() == 0 || state->format < kKeyKindsFormat || state->api_v2() ||

@@ -24,6 +24,8 @@ class LookupGuard {
   LookupGuard(Leadership* leader, OperatorDispatcher* dispatcher)
       : leader_(leader), dispatcher_(dispatcher) {}
 
+  // False if only a raw client would look this key up.
+  static bool MayBeTxnKey(std::string_view key);
   // Whether the answer to a lookup of `key` must wait for a repair.  Null regions are skipped.
   // Takes the lock only if the key is empty or encoded, and some boundary is not decodable.
   bool MustWait(std::string_view key, std::span<const RegionPtr> found);

@@ -214,7 +214,7 @@ class QueryStream : public rpc::StreamHandler {
     for (int i = 0; i < keys.size(); ++i) {
       RegionPtr& region = (*found)[i];
       if (region == nullptr || !HasRawBoundary(*region)) continue;
-      if (!keys[i].empty() && !IsEncodedKey(keys[i], 0)) continue;  // A raw client asks.
+      if (!LookupGuard::MayBeTxnKey(keys[i])) continue;
       const auto [it, first] = waits.try_emplace(region.get());
       if (first) it->second = cluster_->lookups().MustWait(keys[i], {&region, 1});
       if (it->second) region = nullptr;
