@@ -27,8 +27,8 @@ struct WriteStages {
 // Adds up the processor time of one request's reads on the pool.  One thread at a time.
 class CpuMeter {
  public:
-  // Without a clock it measures nothing.
-  explicit CpuMeter(Duration (*thread_cpu_time)() = nullptr) : clock_(thread_cpu_time) {}
+  CpuMeter() = default;  // It measures nothing.
+  explicit CpuMeter(Duration (*thread_cpu_time)()) : clock_(thread_cpu_time) {}
 
   // Both on one thread.  Stop does nothing unless it has been started.
   void Start() {
@@ -40,7 +40,7 @@ class CpuMeter {
   Duration total() const { return total_; }
 
  private:
-  Duration (*clock_)();
+  Duration (*clock_)() = nullptr;
   std::optional<Duration> started_;
   Duration total_{0};
 };
