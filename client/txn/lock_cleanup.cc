@@ -13,7 +13,7 @@ void BuildCleanup(const Cleanup& cleanup, std::span<const std::string> keys, Sto
   const auto fill = [&](auto* request) {
     request->set_start_version(cleanup.start_ts);
     for (const std::string& key : keys) request->add_keys(key);
-    if (keys.empty()) AddPrimaryHash(request, cleanup.primary_hash);
+    if (cleanup.kind != Cleanup::Kind::kCommit) AddPrimaryHash(request, cleanup.primary_hash);
     return request;
   };
   switch (cleanup.kind) {

@@ -21,7 +21,7 @@ struct Cleanup {
   uint64_t start_ts = 0;
   uint64_t ts = 0;  // The commit_ts, or the for_update_ts.
   CancelCheck cancelled;
-  uint64_t primary_hash = 0;  // For CleanUpRegions: only the locks that name this primary key.
+  uint64_t primary_hash = 0;  // Tells it from another transaction with the same start.
 };
 
 // `keys`: sorted wire keys.  A batch that a store refuses does not stop the others; `done` gets the

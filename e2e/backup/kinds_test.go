@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/rawkv"
 	"github.com/tikv/client-go/v2/util/codec"
@@ -177,6 +178,26 @@ func TestKindsRawDeletesSpareTheRecordsOfTransactions(t *testing.T) {
 	must(t, raw.DeleteRange(s.ctx, []byte("z"), []byte("zz"), versions))
 	contains(t, s.ctl("txn", "get", "alice"), "90")
 	s.refuses("does not exist", "raw", "get", "--cf", "write", "zeta")
+}
+
+func TestKindsDestroyingARangeSparesRawKeys(t *testing.T) {
+	t.Parallel()
+	s := single(t, "")
+	families := []string{"default", "lock", "write"}
+	s.ctl("txn", "put", "alice", strings.Repeat("v", 300), "carol", "1")
+	for _, family := range families {
+		s.ctl("raw", "put", "--cf", family, "bob", "raw")
+	}
+	must(t, s.Stores[0].Compact(s.ctx, "write"))
+	calls := s.storeCalls()
+	destroyed, err := tikvpb.NewTikvClient(calls.onlyStore()).UnsafeDestroyRange(s.ctx,
+		&kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte("a"), EndKey: []byte("d")})
+	must(t, err)
+	require.Empty(t, destroyed.Error)
+	require.NotRegexp(t, "alice|carol", s.ctl("txn", "scan", "--keys-only"))
+	for _, family := range families {
+		require.Equal(t, "bob", strings.TrimSpace(s.ctl("raw", "scan", "--keys-only", "--cf", family)))
+	}
 }
 
 func TestKindsAreFoundInOlderData(t *testing.T) {

@@ -122,6 +122,37 @@ func TestAClockThatRunsAheadHidesNoCommit(t *testing.T) {
 	}
 }
 
+func TestCountingOnGivesNobodysStart(t *testing.T) {
+	n := startNeighbors(t)
+	for range 100 {
+		counted := n.careless.now() + 100
+		require.Greater(t, n.shop.now(), counted)
+	}
+}
+
+// client-go remembers the outcome of the first by its start, and applies it to the second.
+func TestClientGoTearsNoTransactionWhoseStartAnotherHasUsed(t *testing.T) {
+	n := startNeighbors(t)
+	client := txnAs(t, n.c, n.c.Member())
+	for _, name := range []string{"read", "written"} {
+		start, bad, good := n.shop.now(), []string{"a/" + name + "1", "a/" + name + "2"}, []string{"b/" + name + "1", "b/" + name + "2"}
+		require.Empty(t, n.careless.prewrite(start, time.Millisecond, bad))
+		require.Empty(t, n.shop.prewrite(start, time.Hour, good))
+		at := n.shop.now()
+		require.Nil(t, n.shop.commit(start, at, good[0]))
+		if name == "written" {
+			require.NoError(t, commitValue(t, client, "later", bad[1]))
+			require.NoError(t, commitValue(t, client, "later", good[1]))
+		}
+		snapshot := client.GetSnapshot(at)
+		_, err := snapshot.Get(guard(t), []byte(bad[1]))
+		require.ErrorContains(t, err, "not exist")
+		got, err := snapshot.Get(guard(t), []byte(good[1]))
+		require.NoError(t, err)
+		require.Equal(t, "new", string(got.Value))
+	}
+}
+
 func TestTransactionsWithOneStartStayApart(t *testing.T) {
 	n := startNeighbors(t)
 	n.does("txn put b/alice old b/bob old")

@@ -3,8 +3,7 @@
 #include "lib/base/status.h"
 #include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
-#include "server/storage/gc/version_summary.h"
-#include "server/storage/mvcc/value_spans.h"
+#include "server/storage/mvcc/txn_spans.h"
 
 namespace tikv::server {
 namespace {
@@ -46,14 +45,11 @@ std::unique_ptr<engine::FileSummarizer> NewRawKeySummarizer() {
 
 absl::StatusOr<std::optional<std::string>> FindRawKey(const RegionView& view, engine::Cf cf,
                                                       const KeySpan& span) {
-  const engine::SummaryFilter needs_file = [cf](std::string_view summary) {
-    if (cf != engine::Cf::kWrite) return summary != kNoRawKeys;
-    return !VersionSummary::Decode(summary).value_or(VersionSummary()).only_versions;
-  };
+  const engine::SummaryFilter needs_file = FilesWithRawKeys(cf);
   const auto it = view.NewIterator(cf, span.lower, span.upper, {.fill_cache = false}, &needs_file);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::string_view key = StripDataPrefix(it->key());
-    if (IsEncodedKey(key, cf == engine::Cf::kLock ? 0 : kTimestampBytes)) continue;
+    if (HasTxnForm(cf, key)) continue;
     // A skipped file may delete it.
     engine::PinnedValue value;
     ASSIGN_OR_RETURN(const bool exists, view.Get(cf, key, &value, {.fill_cache = false}));
@@ -68,9 +64,7 @@ absl::Status SurveyKeyKinds(const engine::Reader& engine, SeenKeyKinds* seen) {
                    FindsKey(engine, engine::Cf::kWrite, /*of_version=*/true, nullptr));
   if (txn) seen->Note(protocol::kTxnKeys);
   // A key that a skipped file deletes may show, but the cluster has held it.
-  const engine::SummaryFilter may_have_raw_keys = [](std::string_view summary) {
-    return summary != kNoRawKeys;
-  };
+  const engine::SummaryFilter may_have_raw_keys = FilesWithRawKeys(engine::Cf::kDefault);
   ASSIGN_OR_RETURN(const bool raw, FindsKey(engine, engine::Cf::kDefault, /*of_version=*/false,
                                             &may_have_raw_keys));
   if (raw) seen->Note(protocol::kRawKeys);

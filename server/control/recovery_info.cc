@@ -9,7 +9,7 @@
 #include "proto/raft_serverpb.pb.h"
 #include "server/codec/keys.h"
 #include "server/control/format_tracker.h"
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 #include "server/storage/txn/txn_storage.h"
 #include "server/tenants/tenant_sync.h"
 

@@ -118,6 +118,7 @@ void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader
       .header = header,
       .options = {deps_.clock, next_seed_++, memory, std::min(4 * memory, kMaxReplyBytes)},
       .reads = deps_.reads,
+      .known = &deps_.storage->known(),
       .metrics = metrics_.get(),
       .cpu = call->header.trace != nullptr ? &call->header.trace->cpu : nullptr,
   };

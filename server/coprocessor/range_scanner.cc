@@ -69,7 +69,8 @@ void RangeScanner::OpenReader(KeySpan span) {
   reader_.emplace(source_.view, std::move(span), source_.reads, source_.turn);
   read_.emplace(
       &*reader_, *source_.context,
-      server::SnapshotOptions{.ts = source_.ts, .need_commit_ts = options_.needs_commit_ts});
+      server::SnapshotOptions{
+          .ts = source_.ts, .need_commit_ts = options_.needs_commit_ts, .known = source_.known});
 }
 
 void RangeScanner::ReadSingleKey() {

@@ -30,8 +30,9 @@ class RangeScanner {
     server::ReadTurn* turn = nullptr;
     const kvrpcpb::Context* context = nullptr;
     uint64_t ts = 0;
-    std::vector<ScanRange> ranges;  // None is empty.
-    server::KeySpan span;           // Covers them.
+    std::vector<ScanRange> ranges;               // None is empty.
+    server::KeySpan span;                        // Covers them.
+    server::KnownTransactions* known = nullptr;  // As in SnapshotOptions.
   };
 
   RangeScanner(Source source, ScanOptions options);

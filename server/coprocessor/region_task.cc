@@ -60,10 +60,10 @@ bool RegionTask::Prepare() {
     Fail(std::move(error));
     return false;
   }
-  scanner_.emplace(
-      RangeScanner::Source{&view_, spec_.reads, &turn_, &spec_.request->context(),
-                           spec_.request->start_ts(), std::move(spec_.ranges), spec_.span},
-      options);
+  scanner_.emplace(RangeScanner::Source{&view_, spec_.reads, &turn_, &spec_.request->context(),
+                                        spec_.request->start_ts(), std::move(spec_.ranges),
+                                        spec_.span, spec_.known},
+                   options);
   if (!scanner_->stopped()) first_position_ = scanner_->position();
   return true;
 }

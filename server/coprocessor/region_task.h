@@ -21,6 +21,7 @@ class RegionTask {
     server::RequestHeader header;
     HandlerOptions options;
     server::ReadScheduler* reads = nullptr;
+    server::KnownTransactions* known = nullptr;
     RequestMetrics* metrics = nullptr;
     server::CpuMeter* cpu = nullptr;  // Of the whole call; may be null.
     // A `split_key` (plain) means that the reply is a failure which a split there may avoid.

@@ -11,7 +11,7 @@
 #include "server/metrics/engine_metrics.h"
 #include "server/raftstore/pipeline/log_references.h"
 #include "server/raftstore/transport/snapshot_receiver.h"
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 
 namespace tikv::server {
 

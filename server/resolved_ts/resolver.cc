@@ -129,7 +129,7 @@ void Resolver::Patrol(const replicapb::PatrolRequest& request,
   for (const auto& txn : request.pushed()) {
     pushes.emplace_back(TxnId{txn.start_ts(), txn.primary_hash()}, txn.ts());
   }
-  deps_.storage->pushed().Update(pushes, deps_.clock->Now());
+  deps_.storage->known().OnPatrol(pushes, deps_.clock->Now());
   if (patrolling_.exchange(true)) {
     return std::move(done)(ResourceExhausted("another such request is running"));
   }

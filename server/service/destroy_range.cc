@@ -4,7 +4,7 @@
 #include "lib/engine/write_batch.h"
 #include "lib/rpc/typed.h"
 #include "server/codec/keys.h"
-#include "server/storage/mvcc/value_spans.h"
+#include "server/storage/mvcc/txn_spans.h"
 
 namespace tikv::server {
 namespace {
@@ -20,6 +20,7 @@ absl::Status DeleteLocks(std::string lower, std::string upper, engine::KvEngine*
       engine::Cf::kLock,
       {.lower = std::move(lower), .upper = std::move(upper), .fill_cache = false});
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    if (!HasTxnForm(engine::Cf::kLock, StripDataPrefix(it->key()))) continue;
     batch.Delete(engine::Cf::kLock, it->key());
     if (batch.count() == kBatchKeys) RETURN_IF_ERROR(engine->Write(&batch));
   }
@@ -46,19 +47,19 @@ absl::Status Destroy(const std::string& start, const std::string& end, engine::K
   const KeySpan span = KeySpan::OfPlain(start, end);
   const std::string lower = DataKey(span.lower), upper = DataKey(span.upper);
   RETURN_IF_ERROR(DeleteLocks(lower, upper, engine));
-  RETURN_IF_ERROR(engine->DeleteFilesInRange(engine::Cf::kWrite, lower, upper));
   // Values last: a record must not outlive its own.
-  const auto iterate = [&](const engine::SummaryFilter* needs_file) {
-    return engine->NewIterator(engine::Cf::kDefault, {.lower = lower,
-                                                      .upper = upper,
-                                                      .fill_cache = false,
-                                                      .needs_file = needs_file,
-                                                      .keys_only = true});
-  };
-  ASSIGN_OR_RETURN(const std::vector<KeySpan> values, FindValueSpans(span, iterate));
-  for (const KeySpan& part : values) {
-    RETURN_IF_ERROR(
-        engine->DeleteFilesInRange(engine::Cf::kDefault, DataKey(part.lower), DataKey(part.upper)));
+  for (const engine::Cf cf : {engine::Cf::kWrite, engine::Cf::kDefault}) {
+    const auto iterate = [&](const engine::SummaryFilter* needs_file) {
+      return engine->NewIterator(cf, {.lower = lower,
+                                      .upper = upper,
+                                      .fill_cache = false,
+                                      .needs_file = needs_file,
+                                      .keys_only = true});
+    };
+    ASSIGN_OR_RETURN(const std::vector<KeySpan> parts, FindTxnSpans(cf, span, iterate));
+    for (const KeySpan& part : parts) {
+      RETURN_IF_ERROR(engine->DeleteFilesInRange(cf, DataKey(part.lower), DataKey(part.upper)));
+    }
   }
   return engine->Sync();
 }

@@ -52,8 +52,10 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
     Set(cf, key, value);
   }
   void Delete(engine::Cf cf, std::string_view key) override { Set(cf, key, std::nullopt); }
-  void DeleteRange(engine::Cf, std::string_view, std::string_view) override {
-    CHECK(false) << "no transactional workload deletes ranges";
+  void DeleteRange(engine::Cf, std::string_view start, std::string_view) override {
+    start = server::StripDataPrefix(start);
+    CHECK(IsCareless(DecodeMemcomparable(&start).value_or("")))
+        << "no transactional workload deletes ranges";
   }
 
   const std::map<std::string, Change>& changes() const { return changes_; }

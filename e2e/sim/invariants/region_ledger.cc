@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "lib/base/boundaries.h"
+
 namespace tikv::sim {
 namespace {
 
@@ -50,6 +52,9 @@ void RegionLedger::OnSplit(const std::string& name, const std::vector<metapb::Re
   const Epoch before = stores_[name].epochs[id];
   const uint64_t version = before.version + regions.size() - 1;
   for (const metapb::Region& region : regions) {
+    if (forbids_raw_boundaries_ && !IsDecodable(region.end_key())) {
+      violate_("I53", fmt::format("{}: region {} is split at a raw key", name, id));
+    }
     const metapb::RegionEpoch& epoch = region.region_epoch();
     if (epoch.version() == version && epoch.conf_ver() == before.conf_ver) continue;
     violate_("I15", fmt::format("{}: region {} of version {}, conf_ver {} is split into {}, and {} "
@@ -175,6 +180,7 @@ void RegionLedger::OnLeads(RegionId region, PeerId peer, uint64_t term) {
   uint64_t& last = terms_[region.value];
   if (term <= last) return;
   last = term;
+  ++elections_;
   for (const auto& [name, store] : stores_) {
     const auto at = leases_.find({name, region.value});
     if (at == leases_.end() || at->second == nullptr) continue;

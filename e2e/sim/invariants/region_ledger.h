@@ -39,6 +39,10 @@ class RegionLedger {
   void OnLease(const std::string& store, Clock* clock, const server::RegionRange& range,
                int64_t until);
 
+  // From now on, a split at a key that transactional clients cannot decode breaks I53.
+  void ForbidRawBoundaries() { forbids_raw_boundaries_ = true; }
+  uint64_t elections() const { return elections_; }  // Of all regions.
+
   MergeLedger& merges() { return merges_; }
   const MergeLedger& merges() const { return merges_; }
 
@@ -106,6 +110,8 @@ class RegionLedger {
 
   const Violate violate_;
   MergeLedger merges_{violate_};
+  bool forbids_raw_boundaries_ = false;
+  uint64_t elections_ = 0;
   std::map<std::string, Store> stores_;
   std::map<LeaseKey, std::unique_ptr<Lease>> leases_;
   std::map<uint64_t, Members> members_;            // Region -> the newest that anybody applied.

@@ -184,6 +184,18 @@ void ClientNode::Delete(const std::string& key, Callback<Sent> done) {
       ->Start();
 }
 
+void ClientNode::DeleteRange(const std::string& start, const std::string& end,
+                             Callback<absl::Status> done) {
+  if (ended_) return;
+  std::make_shared<client::RangeWalk<client::DeleteWalker>>(
+      process_->driver.context(), process_->Deadline(), client::KeyRange{start, end}, false,
+      client::DeleteWalker(),
+      [done = std::move(done)](const absl::StatusOr<client::DeleteWalker::Output>& result) mutable {
+        std::move(done)(result.status());
+      })
+      ->Start();
+}
+
 void ClientNode::Swap(const std::string& key, const std::optional<std::string>& expected,
                       const std::string& value, Callback<absl::StatusOr<client::SwapResult>> done) {
   if (ended_) return;

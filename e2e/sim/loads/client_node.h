@@ -43,6 +43,7 @@ class ClientNode {
            Callback<absl::StatusOr<std::optional<std::string>>> done);
   void Put(const std::string& key, const std::string& value, Callback<Sent> done);
   void Delete(const std::string& key, Callback<Sent> done);
+  void DeleteRange(const std::string& start, const std::string& end, Callback<absl::Status> done);
   // Writes if the present value is `expected` (nullopt: there is none).  An error leaves open
   // whether it did.
   void Swap(const std::string& key, const std::optional<std::string>& expected,

@@ -5,7 +5,7 @@ set(marked
   client lib_raft lib_raftlog pd_cluster pd_core pd_gc pd_meta pd_schedule pd_tso protocol
   server_raftstore_apply server_raftstore_peer server_raftstore_pipeline server_raftstore_router
   server_raftstore_shard server_raftstore_store server_resolved_ts server_cdc
-  server_storage_locks server_storage_mvcc server_storage_scheduler server_storage_txn)
+  server_storage_locks server_storage_mvcc server_storage_raw server_storage_scheduler server_storage_txn)
 
 set(patch ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/patch.py)
 file(GLOB mutants CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/*.mutants)

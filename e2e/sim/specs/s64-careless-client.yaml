@@ -15,6 +15,7 @@ at-least:
   watched rows: 200
   borrowed start timestamps: 3
   early commits refused: 1
+  outcomes claimed by start alone: 1
   "patrol: pushes a live transaction": 10
   "patrol: removes the locks of a transaction": 5
   "txn: a command asks PD about another client's timestamp": 10

@@ -8,6 +8,7 @@
 #include "e2e/sim/world/careless_client.h"
 #include "pd/cluster/cluster.h"
 #include "pd/gc/lock_patrol.h"
+#include "protocol/key_kinds.h"
 
 namespace tikv::sim {
 namespace {
@@ -52,6 +53,20 @@ std::string Careless::SplitAtRawKey() {
     pd->jobs().Split({fmt::format("{}raw", random.Uniform(2))}, 0, [](const auto&) {});
   }
   return "PD does not split at a raw key";
+}
+
+std::string Careless::DeclareTransactions() {
+  Random random(cluster_.plan().seed, "careless/split");
+  if (!cluster_.plan().options.careless || !random.OneIn(2) || random.OneIn(2)) return "";
+  if (declared_) {
+    cluster_.region_ledger().ForbidRawBoundaries();
+    return "";
+  }
+  if (pd::Cluster* pd = cluster_.pd()) {
+    pd->key_kinds().Set(protocol::kTxnKeys, /*held=*/true,
+                        [this](const absl::Status& status) { declared_ |= status.ok(); });
+  }
+  return "PD does not record transactional keys";
 }
 
 void Careless::Begin() {

@@ -11,7 +11,7 @@ namespace tikv::sim {
 
 class CarelessClient;
 
-// I50 to I53 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
+// I50 to I54 of ../invariants/README.md.  Does nothing unless the plan says `careless`.
 class Careless {
  public:
   Careless(Cluster* cluster, Violate violate);
@@ -21,6 +21,8 @@ class Careless {
   std::string Confine();
   // In some plans, splits at a raw key before the first transaction.  Returns "" once that is done.
   std::string SplitAtRawKey();
+  // In some of the others, has PD record transactional keys.  Returns "" once that is done.
+  std::string DeclareTransactions();
   void Begin();
   // It sends nothing more, and leaves its locks.
   void Stop();
@@ -39,6 +41,7 @@ class Careless {
   Cluster& cluster_;
   const Violate violate_;
   std::unique_ptr<CarelessClient> client_;
+  bool declared_ = false;
   uint64_t stopped_at_ = 0;  // A timestamp.
 };
 

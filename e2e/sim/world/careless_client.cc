@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "e2e/sim/plan/distributions.h"
+#include "lib/base/memcomparable.h"
+#include "proto/extension_fields.h"
 #include "protocol/timestamp.h"
+#include "protocol/txn_id.h"
 
 namespace tikv::sim {
 namespace {
@@ -90,7 +93,7 @@ void CarelessClient::Play(Script script) {
 CarelessClient::Script CarelessClient::Draw(uint64_t start_ts) {
   cluster_.Count("careless scripts");
   if (cluster_.plan().options.access_control && random_.OneIn(4)) return Trespass(start_ts);
-  const uint64_t dice = random_.Uniform(40);
+  const uint64_t dice = random_.Uniform(48);
   if (dice < 12) return ReadByOwnClock();
   if (dice < 16) return PushByOwnClock();
   if (dice < 17) return CommitByOwnClock();
@@ -99,7 +102,10 @@ CarelessClient::Script CarelessClient::Draw(uint64_t start_ts) {
   if (dice < 31) return BorrowStart();
   if (dice < 32) return ChangePrimary(start_ts);
   if (dice < 38) return WriteRawKey();
-  return dice < 39 ? FlushLate(start_ts) : OutliveTtl(start_ts);
+  if (dice < 41) return RepeatStart(start_ts);
+  if (dice < 42) return CommitBelowPush(start_ts);
+  if (dice < 46) return DeleteRawRange(start_ts);
+  return dice < 47 ? FlushLate(start_ts) : OutliveTtl(start_ts);
 }
 
 // ---- the mistakes ----
@@ -153,9 +159,7 @@ CarelessClient::Script CarelessClient::CommitEarly(uint64_t start_ts) {
 // It dies with locks of any kind, of which the primary may be missing.
 CarelessClient::Script CarelessClient::Abandon(uint64_t start_ts) {
   const std::string primary = NewKey(), secondary = NewKey();
-  const bool endless = endless_ < kMaxEndless && random_.OneIn(2);
-  endless_ += endless ? 1 : 0;
-  const uint64_t ttl_ms = endless ? kEndlessTtlMs : random_.Uniform(3'000);
+  const uint64_t ttl_ms = DrawTtl();
   const uint64_t kind = random_.Uniform(4);
   Script script;
   for (const std::string& key : {primary, secondary}) {
@@ -195,11 +199,76 @@ CarelessClient::Script CarelessClient::BorrowStart() {
   return script;
 }
 
-// The last lock names a primary that is a secondary of the first.
+// Two of its transactions have one start, and lie side by side.  The second never commits.
+CarelessClient::Script CarelessClient::RepeatStart(uint64_t start_ts) {
+  const std::string first = NewKey(), primary = first + "p", secondary = first + "s";
+  Script script = {Prewrite(start_ts, first, first, 3'000),
+                   Prewrite(start_ts, primary, primary, 3'000),
+                   Prewrite(start_ts, secondary, primary, 3'000)};
+  if (random_.OneIn(4)) return script;
+  const auto commit_ts = std::make_shared<uint64_t>();
+  script.insert(script.end(), {Fetch(commit_ts), Commit(start_ts, first, commit_ts),
+                               MixUp(start_ts, first, secondary, commit_ts)});
+  return script;
+}
+
+// The last lock names a primary that is a secondary of the first, which may never end.
 CarelessClient::Script CarelessClient::ChangePrimary(uint64_t start_ts) {
   const std::string a = NewKey(), b = NewKey();
-  return {Prewrite(start_ts, a, a, 1'000), Prewrite(start_ts, b, a, 1'000),
+  const uint64_t ttl_ms = DrawTtl();
+  return {Prewrite(start_ts, a, a, ttl_ms), Prewrite(start_ts, b, a, ttl_ms),
           Prewrite(start_ts, NewKey(), b, 1'000), Prewrite(start_ts, b, b, 1'000)};
+}
+
+// An observer pushes it, as PD's patrol does, after it has taken its commit timestamp.
+CarelessClient::Script CarelessClient::CommitBelowPush(uint64_t start_ts) {
+  const std::string key = NewKey();
+  const auto commit_ts = std::make_shared<uint64_t>();
+  const Step push = [=, this](Next next) {
+    StoreRequest request = StatusRequestOf(start_ts, key);
+    replicapb::PushFields fields;
+    fields.set_push_ts(*commit_ts);
+    fields.set_cautious_push_ts(*commit_ts);
+    Extend(request.mutable_checktxnstatus(), fields);
+    Send(key, std::move(request), [=](const StoreResponse& response) {
+      return ExtensionOf<replicapb::PushFields>(response.checktxnstatus()).push_ts() == *commit_ts;
+    })(std::move(next));
+  };
+  const Step complain = [=, this](const Next&) {
+    violate_("I24", fmt::format("transaction {} commits at {}, to where it was pushed", start_ts,
+                                *commit_ts));
+  };
+  return {Prewrite(start_ts, key, key, 3'000), Fetch(commit_ts), push,
+          Commit(start_ts, key, commit_ts), complain};
+}
+
+// It deletes the raw keys around one of its transactional keys, just as that is written.
+CarelessClient::Script CarelessClient::DeleteRawRange(uint64_t start_ts) {
+  if (!raw_) return {};
+  const std::string key = NewKey(), value(300, 'v');
+  raw_->strand()->PostAfter(
+      Within(&random_, std::chrono::milliseconds(random_.OneIn(2) ? 5 : 50)), [this, key] {
+        raw_->DeleteRange(EncodeMemcomparable(key), EncodeMemcomparable(key + '\0'),
+                          [this](const absl::Status& status) {
+                            if (status.ok()) cluster_.Count("careless range deletions");
+                          });
+      });
+  StoreRequest prewrite = PrewriteOf(start_ts, key, key, 3'000);
+  prewrite.mutable_prewrite()->mutable_mutations(0)->set_value(value);
+  StoreRequest get;
+  get.mutable_get()->set_key(key);
+  get.mutable_get()->set_version(UINT64_MAX);
+  const auto commit_ts = std::make_shared<uint64_t>();
+  const Check has_value = [=, this](const StoreResponse& response) {
+    const bool damaged =
+        response.get().error().abort().find("DefaultNotFound") != std::string::npos;
+    if (damaged || (!response.get().has_error() && response.get().value() != value)) {
+      violate_("I54", fmt::format("a raw range deletion has taken the value of {}", key));
+    }
+    return false;
+  };
+  return {Wait(std::chrono::milliseconds(5)), Send(key, std::move(prewrite), WasPrewritten),
+          Fetch(commit_ts), Commit(start_ts, key, commit_ts), Send(key, std::move(get), has_value)};
 }
 
 CarelessClient::Script CarelessClient::WriteRawKey() {
@@ -356,9 +425,70 @@ CarelessClient::Step CarelessClient::ExpectAlive(uint64_t start_ts, const std::s
   };
 }
 
+// A claim that names the primary must never be taken for another transaction.  One by the start
+// alone may be, unless the leader that gets it has also told the outcome.
+CarelessClient::Step CarelessClient::MixUp(uint64_t start_ts, const std::string& committed,
+                                           const std::string& key,
+                                           std::shared_ptr<uint64_t> commit_ts) {
+  return [=, this](Next next) {
+    const uint64_t kind = random_.Uniform(3);
+    const uint64_t elections = cluster_.region_ledger().elections();
+    const auto regions = std::make_shared<std::vector<uint64_t>>();  // Of all attempts.
+    const auto call = [=, this](const std::string& at, const StoreRequest& request,
+                                std::function<void(const StoreResponse&)> then) {
+      const auto build = [=](const client::Region& region, StoreRequest* out) {
+        regions->push_back(region.meta.id());
+        *out = request;
+      };
+      client::CallStore(driver_.context(),
+                        {.key = at,
+                         .build = build,
+                         .cancelled = [=, this] { return stopped_ || regions->size() > 4; }},
+                        [=](const absl::StatusOr<StoreResponse>& response) {
+                          response.ok() ? then(*response) : next(false);
+                        });
+    };
+    StoreRequest get;
+    get.mutable_get()->set_key(key);
+    get.mutable_get()->set_version(*commit_ts);
+    const auto expect_absent = [=, this](const StoreResponse& response) {
+      const bool same_leader =
+          elections == cluster_.region_ledger().elections() &&
+          std::ranges::count(*regions, regions->front()) == std::ssize(*regions);
+      if (!response.get().value().empty() && (kind == 0 || same_leader)) {
+        violate_("I54", fmt::format("{} gets the outcome of another transaction with the start {}",
+                                    key, start_ts));
+      }
+      next(false);
+    };
+    if (kind != 2) get.mutable_get()->mutable_context()->add_committed_locks(start_ts);
+    if (kind == 0) {
+      replicapb::KnownLockFields known;
+      known.add_committed_primaries(protocol::TxnId::Of(start_ts, committed).primary_hash);
+      Extend(get.mutable_get()->mutable_context(), known);
+      return call(key, get, expect_absent);
+    }
+    cluster_.Count("outcomes claimed by start alone");
+    call(committed, StatusRequestOf(start_ts, committed), [=](const StoreResponse&) {
+      if (kind == 1) return call(key, get, expect_absent);
+      StoreRequest resolve;
+      resolve.mutable_resolvelock()->set_start_version(start_ts);
+      resolve.mutable_resolvelock()->set_commit_version(*commit_ts);
+      resolve.mutable_resolvelock()->add_keys(key);
+      call(key, resolve, [=](const StoreResponse&) { call(key, get, expect_absent); });
+    });
+  };
+}
+
 std::string CarelessClient::NewKey() {
   return fmt::format("{}{}{:04x}-{}", random_.Uniform(cluster_.plan().workloads.size() + 1),
                      kCarelessMark, random_.Uniform(1 << 16), ++keys_);
+}
+
+uint64_t CarelessClient::DrawTtl() {
+  if (endless_ == kMaxEndless || random_.OneIn(2)) return random_.Uniform(3'000);
+  ++endless_;
+  return kEndlessTtlMs;
 }
 
 // Ahead of PD, but not so far that stores refuse it.

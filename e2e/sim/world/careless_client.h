@@ -45,8 +45,11 @@ class CarelessClient {
   Script CommitEarly(uint64_t start_ts);
   Script Abandon(uint64_t start_ts);
   Script BorrowStart();
+  Script RepeatStart(uint64_t start_ts);
   Script ChangePrimary(uint64_t start_ts);
+  Script CommitBelowPush(uint64_t start_ts);
   Script WriteRawKey();
+  Script DeleteRawRange(uint64_t start_ts);
   Script Trespass(uint64_t start_ts);  // Only under access control.
   // These two are no mistakes, and must not be punished.
   Script FlushLate(uint64_t start_ts);
@@ -61,9 +64,14 @@ class CarelessClient {
   // Fails I51 if the transaction is rolled back within `life_ms` of the timestamp `since`.
   Step ExpectAlive(uint64_t start_ts, const std::string& primary, bool as_reader,
                    std::shared_ptr<uint64_t> since, uint64_t life_ms);
+  // Learns the outcome of `committed`, and claims it for the lock on `key`, which has the same
+  // start.  Fails I54 if the store takes its word.
+  Step MixUp(uint64_t start_ts, const std::string& committed, const std::string& key,
+             std::shared_ptr<uint64_t> commit_ts);
   void ExpectRefused(const std::string& key, const absl::StatusOr<client::StoreResponse>& response);
   std::string NewKey();
   uint64_t OwnClock();
+  uint64_t DrawTtl();
 
   Cluster& cluster_;
   const Violate violate_;

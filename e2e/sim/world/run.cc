@@ -87,6 +87,7 @@ class Run {
       return Finish();
     }
     Demand("I53", Allow(kRepair), [this] { return careless_.SplitAtRawKey(); });
+    Demand("I53", Allow(kRepair), [this] { return careless_.DeclareTransactions(); });
     Demand("I52", Allow(kRepair), [this] { return careless_.Confine(); });
     Note("the cluster has settled");
     // 2. Load, and then faults.

@@ -1,5 +1,5 @@
 tikv_library(NAME server_storage_gc
-  SOURCES garbage_search.cc gc_metrics.cc gc_worker.cc version_index.cc version_summary.cc
+  SOURCES garbage_search.cc gc_metrics.cc gc_worker.cc version_index.cc
   DEPS server_storage_txn lib_log lib_metrics proto
   PCH proto)
 

@@ -5,7 +5,7 @@
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 
 namespace tikv::server {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "lib/engine/table_files.h"
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 #include "server/storage/txn/safe_points.h"
 
 namespace tikv::server {

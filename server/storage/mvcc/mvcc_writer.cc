@@ -6,7 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
-#include "server/storage/mvcc/value_spans.h"
+#include "server/storage/mvcc/txn_spans.h"
 
 namespace tikv::server {
 
@@ -177,16 +177,13 @@ void MvccWriter::CollectVersion(const TxnKey& key, const Version& version) {
 }
 
 void MvccWriter::DeleteSpan(const KeySpan& span) {
-  const auto values = FindValueSpans(span, [&](const engine::SummaryFilter* needs_file) {
-    return reader_->view().NewIterator(engine::Cf::kDefault, span.lower, span.upper,
-                                       reader_->options(), needs_file);
-  });
-  if (!values.ok()) return reader_->Check(values.status());
-  for (const KeySpan& part : *values) {
-    changes_.command.DeleteRange(engine::Cf::kDefault, part.lower, part.upper);
-  }
-  for (const engine::Cf cf : {engine::Cf::kLock, engine::Cf::kWrite}) {
-    changes_.command.DeleteRange(cf, span.lower, span.upper);
+  for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kLock, engine::Cf::kWrite}) {
+    const auto parts = FindTxnSpans(cf, span, [&](const engine::SummaryFilter* needs_file) {
+      return reader_->view().NewIterator(cf, span.lower, span.upper, reader_->options(),
+                                         needs_file);
+    });
+    if (!parts.ok()) return reader_->Check(parts.status());
+    for (const KeySpan& part : *parts) changes_.command.DeleteRange(cf, part.lower, part.upper);
   }
   changes_.deleted = span;
 }
@@ -194,6 +191,7 @@ void MvccWriter::DeleteSpan(const KeySpan& span) {
 // Bounded here already: each lock repeats the primary, so a small request can make gigabytes.
 void MvccWriter::Put(engine::Cf cf, std::string_view key, std::string_view value) {
   const size_t bytes = byte_size() + key.size() + value.size();
+  changes_.has_long_values |= cf == engine::Cf::kDefault;
   if (bytes <= max_bytes_) return changes_.command.Put(cf, key, value);
   reader_->Fail(RegionError::RaftEntryTooLarge(reader_->view().region().id, bytes));
 }

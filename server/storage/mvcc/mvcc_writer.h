@@ -30,6 +30,7 @@ struct MvccChanges {
   // What MemoryLocks must forget once the command is applied: encoded keys, and a deleted span.
   std::vector<std::string> left_memory;
   std::optional<KeySpan> deleted;
+  bool has_long_values = false;
 };
 
 // The caller holds the latches of all keys.  The reader does not see what is written here, and

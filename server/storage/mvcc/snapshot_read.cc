@@ -177,15 +177,33 @@ std::optional<kvrpcpb::KvPair> SnapshotRead::ReadLocked(const TxnKey& key, const
   return PairOf(key, lock);
 }
 
-bool SnapshotRead::Matters(const TxnKey& key, const LockRecord& lock) const {
-  if (level_ == kvrpcpb::RC || !ChangesValue(lock.type) || HasTransaction(resolved_, lock)) {
-    return false;
+bool SnapshotRead::Matters(const TxnKey& key, const LockRecord& lock) {
+  if (level_ == kvrpcpb::RC || !ChangesValue(lock.type)) return false;
+  if (level_ != kvrpcpb::RCCheckTS && !MayCommitBefore(key, lock)) return false;
+  if (!HasAmbiguousHint(lock)) return !HasTransaction(resolved_, lock);
+  // The client waits until PD has removed the lock, or has pushed its transaction.
+  if (options_.known->pushed.Limit(lock.txn()) < options_.ts) {
+    reader_->Fail(SharedStartError(lock.start_ts));
   }
-  if (level_ == kvrpcpb::RCCheckTS) return true;
+  return false;
+}
+
+bool SnapshotRead::MayCommitBefore(const TxnKey& key, const LockRecord& lock) const {
   // While its primary is locked a transaction has not committed, unless it does so asynchronously.
   if (options_.ts == kMaxTimestamp) return lock.primary != key.plain || lock.async_commit;
   return lock.start_ts <= options_.ts && lock.min_commit_ts <= options_.ts &&
          lock.commit_floor < options_.ts;
+}
+
+// Whether what the client says of the lock's start may be true of another transaction.
+bool SnapshotRead::HasAmbiguousHint(const LockRecord& lock) {
+  const std::pair start_only(lock.start_ts, uint64_t{0});
+  if (!resolved_.contains(start_only) && !committed_.contains(start_only)) return false;
+  const TxnId txn = lock.txn();
+  if (options_.known == nullptr || txn == last_unique_) return false;
+  if (options_.known->shared_starts.Note(txn)) return true;
+  last_unique_ = txn;
+  return false;
 }
 
 kvrpcpb::KvPair SnapshotRead::Failed(KeyError error) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/storage/mvcc/key_error.h"
+#include "server/storage/mvcc/known_transactions.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/mvcc/version_cursor.h"
 
@@ -18,6 +19,7 @@ struct SnapshotOptions {
   uint64_t ts = 0;
   bool key_only = false;
   bool need_commit_ts = false;
+  KnownTransactions* known = nullptr;  // Null: no two transactions have the same start.
 };
 
 // What a scan finds at one key: its value, or only an error.  Valid during the call that gets it.
@@ -52,7 +54,9 @@ class SnapshotRead {
   bool MergeLocks(KeySpan window, bool reverse, const Rows& rows, Take take);
   std::optional<kvrpcpb::KvPair> Read(const TxnKey& key, const std::optional<LockRecord>& lock);
   std::optional<kvrpcpb::KvPair> ReadLocked(const TxnKey& key, const LockRecord& lock);
-  bool Matters(const TxnKey& key, const LockRecord& lock) const;
+  bool Matters(const TxnKey& key, const LockRecord& lock);
+  bool MayCommitBefore(const TxnKey& key, const LockRecord& lock) const;
+  bool HasAmbiguousHint(const LockRecord& lock);
   template <class Record>
   kvrpcpb::KvPair PairOf(const TxnKey& key, const Record& put);
   kvrpcpb::KvPair Failed(KeyError error);
@@ -63,6 +67,7 @@ class SnapshotRead {
   // Transactions that will not commit before the read, and those that have.
   TxnSet resolved_;
   TxnSet committed_;
+  TxnId last_unique_;  // Spares a scan the lookups for the further locks of a transaction.
 };
 
 }  // namespace tikv::server

@@ -14,6 +14,7 @@ struct RawStorage::RangeDeletionStep {
   StorageError error;
   WriteCommand command;
   std::optional<std::string> rest;  // Where the next step starts.
+  bool at_once = false;             // It deletes the range as a whole.
 };
 
 void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_name,
@@ -29,53 +30,44 @@ void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_na
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
   }
   RawRange range{codec_.Bound(start), end.empty() ? limits_.EndOfKeys() : codec_.Bound(end)};
-  if (codec_.version() == ApiVersion::kV1 && cf == engine::Cf::kDefault) {
-    return DeleteAroundTxnValues(header, std::move(range), std::move(done));
+  if (codec_.version() == ApiVersion::kV1) {
+    return DeleteAroundTransactions(header, cf, std::move(range), std::move(done));
   }
   WriteCommand command;
   command.DeleteRange(cf, range.start, range.end);
-  if (codec_.version() != ApiVersion::kV1) {
-    return Write(header, std::move(command), {}, false, std::move(done));
-  }
-  RequestHeader at_leader = header;
-  at_leader.replica_read = at_leader.stale_read = false;
-  reads_->Read<RangeDeletionStep>(
-      at_leader, ReadMode::kSnapshot, false,
-      [cf, range](const RegionView& view, ReadTurn*) -> RangeDeletionStep {
-        const absl::StatusOr<bool> found = HasTxnRecords(view, cf, range.start, range.end);
-        if (!found.ok()) return {StorageError::Engine(found.status())};
-        return {*found ? StorageError::KeyOfTxnValue() : StorageError()};
-      },
-      [this, header, command = std::move(command),
-       done = std::move(done)](RangeDeletionStep checked) mutable {
-        if (checked.error) return std::move(done)(std::move(checked.error));
-        Write(header, std::move(command), {}, false, std::move(done));
-      });
+  Write(header, std::move(command), {}, false, std::move(done));
 }
 
-void RawStorage::DeleteAroundTxnValues(RequestHeader header, RawRange range,
-                                       Callback<StorageError> done) {
+void RawStorage::DeleteAroundTransactions(RequestHeader header, engine::Cf cf, RawRange range,
+                                          Callback<StorageError> done) {
   header.replica_read = header.stale_read = false;
+  DeletionGate& gate = reads_->deletion_gate();
+  DeletionGate::Pass pass = gate.Enter(header.region, DeletionGate::kDeletion);
+  if (cf != engine::Cf::kDefault || gate.Has(header.region, DeletionGate::kValues)) pass.reset();
+  const bool alone = pass != nullptr;
   reads_->Read<RangeDeletionStep>(
       header, ReadMode::kSnapshot, false,
-      [this, range](const RegionView& view, ReadTurn* turn) {
-        return PlanRangeDeletion(view, range, turn);
+      [this, cf, range, alone](const RegionView& view, ReadTurn* turn) {
+        return PlanRangeDeletion(view, cf, range, alone, turn);
       },
-      [this, header, end = range.end, done = std::move(done)](RangeDeletionStep step) mutable {
+      [this, header, cf, end = range.end, pass = std::move(pass),
+       done = std::move(done)](RangeDeletionStep step) mutable {
+        if (!step.at_once) pass.reset();
         if (step.error) return std::move(done)(std::move(step.error));
-        if (!step.rest) return Write(header, std::move(step.command), {}, false, std::move(done));
         Write(header, std::move(step.command), {}, false,
-              [this, header, rest = RawRange{*step.rest, end},
+              [this, header, cf, end, rest = std::move(step.rest), pass = std::move(pass),
                done = std::move(done)](StorageError error) mutable {
-                if (error) return std::move(done)(std::move(error));
-                DeleteAroundTxnValues(header, std::move(rest), std::move(done));
+                pass.reset();
+                if (error || !rest) return std::move(done)(std::move(error));
+                DeleteAroundTransactions(header, cf, {*rest, end}, std::move(done));
               });
       });
 }
 
 // Among transactions, keys are deleted one by one, so that a prewrite after this read is safe too.
-RawStorage::RangeDeletionStep RawStorage::PlanRangeDeletion(const RegionView& view,
-                                                            const RawRange& range,
+// `alone`: no transaction writes a long value to the region until the step is done.
+RawStorage::RangeDeletionStep RawStorage::PlanRangeDeletion(const RegionView& view, engine::Cf cf,
+                                                            const RawRange& range, bool alone,
                                                             ReadTurn* turn) const {
   constexpr size_t kMaxStepBytes = 256 << 10;
   if (!view.Contains(range.start)) return {view.KeyNotInRegion(range.start)};
@@ -84,13 +76,15 @@ RawStorage::RangeDeletionStep RawStorage::PlanRangeDeletion(const RegionView& vi
   }
   RangeDeletionStep step;
   TxnValueFinder txn_values(&view);
-  const absl::StatusOr<bool> mixed = txn_values.MayBeIn(range.start, range.end);
+  const absl::StatusOr<bool> mixed = alone ? txn_values.MayBeIn(range.start, range.end) : true;
   if (!mixed.ok()) return {StorageError::Engine(mixed.status())};
   if (!*mixed) {
-    step.command.DeleteRange(engine::Cf::kDefault, range.start, range.end);
+    step.at_once = true;
+    step.command.DeleteRange(cf, range.start, range.end);
+    step.command.expected_term = view.term();  // The gate does not stop another leader's writes.
     return step;
   }
-  const auto it = view.NewIterator(engine::Cf::kDefault, range.start, range.end, turn->options);
+  const auto it = view.NewIterator(cf, range.start, range.end, turn->options);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::string_view key = StripDataPrefix(it->key());
     if (step.command.byte_size() >= kMaxStepBytes) {
@@ -98,9 +92,11 @@ RawStorage::RangeDeletionStep RawStorage::PlanRangeDeletion(const RegionView& vi
       break;
     }
     if (RegionError e = reads_->MayGoOn(turn, key.size())) return {std::move(e)};
-    const absl::StatusOr<bool> stays = txn_values.IsTxnValue(key);
+    if (IsTxnRecord(cf, key)) return {StorageError::KeyOfTxnValue()};
+    const absl::StatusOr<bool> stays =
+        cf == engine::Cf::kDefault ? txn_values.IsTxnValue(key) : false;
     if (!stays.ok()) return {StorageError::Engine(stays.status())};
-    if (!*stays) step.command.Delete(engine::Cf::kDefault, key);
+    if (!*stays) step.command.Delete(cf, key);
   }
   if (!it->status().ok()) return {StorageError::Engine(it->status())};
   return step;

@@ -139,9 +139,10 @@ class RawStorage {
                            const std::vector<std::string_view>& keys, bool atomic,
                            Callback<StorageError> done);
   // These take stored keys, and an end that is not empty.
-  void DeleteAroundTxnValues(RequestHeader header, RawRange range, Callback<StorageError> done);
-  RangeDeletionStep PlanRangeDeletion(const RegionView& view, const RawRange& range,
-                                      ReadTurn* turn) const;
+  void DeleteAroundTransactions(RequestHeader header, engine::Cf cf, RawRange range,
+                                Callback<StorageError> done);
+  RangeDeletionStep PlanRangeDeletion(const RegionView& view, engine::Cf cf, const RawRange& range,
+                                      bool alone, ReadTurn* turn) const;
   void Write(const RequestHeader& header, WriteCommand command,
              const std::vector<std::string_view>& keys, bool atomic, Callback<StorageError> done);
   void SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap swap, Latches::Guard guard,

@@ -185,6 +185,55 @@ TEST_P(RawStorageTest, DeletesRange) {
   EXPECT_THAT(std::string(refused.region().message()), HasSubstr("invalid delete range"));
 }
 
+TEST(RawStorageV1Test, ARangeDeletionSparesWhatATransactionWritesMeanwhile) {
+  for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite}) {
+    Store store;
+    const std::string_view family = engine::CfName(cf);
+    EXPECT_FALSE(store.Put("a", "raw", 0, family));
+    DeletionGate::Pass writing;
+    if (cf == engine::Cf::kDefault)
+      writing = store.reads.deletion_gate().Enter({}, DeletionGate::kValues);
+    store.engine.hold_writes = true;
+    store.raw.DeleteRange({}, family, "", "",
+                          [](const StorageError& error) { EXPECT_FALSE(error); });
+    store.pool.Drain();
+    std::string version = EncodeMemcomparable("b");
+    AppendTimestamp(&version, 5);
+    engine::WriteBatch batch;
+    batch.Put(cf, DataKey(version), "of a transaction");
+    ASSERT_TRUE(store.engine.kv().Write(&batch).ok());
+    store.engine.ApplyHeld();
+    EXPECT_FALSE(store.Get("a", family).found);
+    EXPECT_TRUE(store.Get(version, family).found);
+  }
+}
+
+TEST(RawStorageV1Test, ARangeDeletionKeepsLongValuesOutUntilItIsApplied) {
+  Store store;
+  store.engine.hold_writes = true;
+  store.raw.DeleteRange({}, "", "", "", [](const StorageError& error) { EXPECT_FALSE(error); });
+  store.pool.Drain();
+  EXPECT_TRUE(store.reads.deletion_gate().Has({}, DeletionGate::kDeletion));
+  store.engine.ApplyHeld();
+  EXPECT_FALSE(store.reads.deletion_gate().Has({}, DeletionGate::kDeletion));
+}
+
+TEST(RawStorageV1Test, AReadIsChargedItsProcessorTimeAndNotTheTimeThatPasses) {
+  using std::chrono::microseconds;
+  Store store;
+  store.clock.nanos_per_look = 50'000'000;
+  store.engine.lease = false;
+  RequestTrace trace;
+  trace.cpu = CpuMeter([] {
+    static Duration used{0};
+    return used += microseconds(7);
+  });
+  store.Wait<RawGetResult>(
+      [&](auto done) { store.raw.Get({.trace = &trace}, "", "k", std::move(done)); });
+  EXPECT_EQ(trace.cpu.total(), microseconds(7));
+  EXPECT_GT(trace.read_end - trace.read_begin, microseconds(10'000));
+}
+
 TEST(RawStorageV1Test, WritesSpareTheValuesOfTransactions) {
   Store store;
   const auto version = [](std::string_view key, uint64_t ts) {

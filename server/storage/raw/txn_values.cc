@@ -18,16 +18,6 @@ bool IsTxnRecord(engine::Cf cf, std::string_view key) {
   return IsEncodedKey(key, cf == engine::Cf::kLock ? 0 : kTimestampBytes);
 }
 
-absl::StatusOr<bool> HasTxnRecords(const RegionView& view, engine::Cf cf, std::string_view start,
-                                   std::string_view end) {
-  const auto it = view.NewIterator(cf, start, end, {.fill_cache = false});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    if (IsTxnRecord(cf, StripDataPrefix(it->key()))) return true;
-  }
-  RETURN_IF_ERROR(it->status());
-  return false;
-}
-
 absl::StatusOr<bool> TxnValueFinder::IsTxnValue(std::string_view key) {
   if (!IsEncodedKey(key, kTimestampBytes)) return false;
   const std::string_view owner = key.substr(0, key.size() - kTimestampBytes);

@@ -12,9 +12,6 @@ namespace tikv::server {
 
 // Whether the key has the form of a lock or a write record, and is in the column family of those.
 bool IsTxnRecord(engine::Cf cf, std::string_view key);
-// Whether there is such a key in [start, end).  Blocks on the disk.
-absl::StatusOr<bool> HasTxnRecords(const RegionView& view, engine::Cf cf, std::string_view start,
-                                   std::string_view end);
 
 // Tells raw pairs from long values.  The key's form alone does not, since a raw key may be any
 // bytes.  Blocks on the disk.  Not thread-safe.

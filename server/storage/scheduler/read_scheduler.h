@@ -12,6 +12,7 @@
 #include "lib/env/executor.h"
 #include "server/admission/admission_controller.h"
 #include "server/port/replicated_engine.h"
+#include "server/storage/scheduler/deletion_gate.h"
 #include "server/storage/scheduler/storage_error.h"
 
 namespace tikv::server {
@@ -65,6 +66,7 @@ class ReadScheduler {
   // What reads have given out since the start.
   const ReadFlow& flow() const { return flow_; }
   AdmissionController& admission() const { return *admission_; }
+  DeletionGate& deletion_gate() { return deletion_gate_; }
 
   // Runs `body` inside the call when that is allowed, the region has a lease and the data is in
   // memory; else on the pool.  `done` runs once, on any thread.
@@ -104,6 +106,7 @@ class ReadScheduler {
   std::optional<AdmissionController> own_admission_;
   AdmissionController* const admission_;
   ReadFlow flow_;
+  DeletionGate deletion_gate_;
 };
 
 // Local reads first with `cache_only`: an event loop must not wait for the disk.

@@ -237,6 +237,88 @@ TEST_F(CarelessClientTest, AReaderTellsTwoTransactionsWithOneStartApart) {
   EXPECT_TRUE(read("b2").error().has_locked());
 }
 
+// client-go caches the outcome that it has learned for a start, and claims it for every such lock.
+TEST_F(CarelessClientTest, AnOutcomeIsNotTakenForAnotherTransactionWithThatStart) {
+  Prewrite(10, "b2", "b1");
+  GetRequest ignoring = GetAt(20, "b2"), seeing = GetAt(20, "b2");
+  ignoring.mutable_context()->add_resolved_locks(10);
+  seeing.mutable_context()->add_committed_locks(10);
+  EXPECT_TRUE(Call<GetResponse>(ignoring).not_found());
+  EXPECT_EQ(Call<GetResponse>(seeing).value(), "v");
+
+  ASSERT_EQ(Check(10, "a1").action(), LockNotExistRollback);
+  for (const GetRequest& get : {ignoring, seeing}) {
+    EXPECT_THAT(Call<GetResponse>(get).region_error().message(), HasSubstr("two transactions"));
+  }
+  for (const uint64_t commit_ts : {0, 15}) {
+    ResolveLockRequest resolve = SweepOf(10, commit_ts);
+    Send<ResolveLockResponse>(resolve);
+    scheduler_.RunFor(seconds(1));
+    resolve.add_keys("b2");
+    EXPECT_TRUE(Call<ResolveLockResponse>(resolve).has_region_error());
+  }
+  EXPECT_EQ(Entries(engine::Cf::kLock), 1);
+
+  ASSERT_FALSE(Commit(10, 15, "b2").has_error());
+  ResolveLockRequest retried = SweepOf(10, 0);
+  retried.add_keys("b2");
+  EXPECT_EQ(Call<ResolveLockResponse>(retried).ByteSizeLong(), 0U);
+  EXPECT_EQ(Call<GetResponse>(ignoring).value(), "v");
+}
+
+TEST_F(CarelessClientTest, ThePatrolShowsASharedStartAndLetsReadersPassIt) {
+  Prewrite(10, "b2", "b1");
+  GetRequest get = GetAt(20, "b2");
+  get.mutable_context()->add_committed_locks(10);
+  std::vector<std::pair<TxnId, uint64_t>> pushes = {{TxnId::Of(10, "elsewhere"), 30}};
+  storage_.known().OnPatrol(pushes, {});
+  EXPECT_TRUE(Call<GetResponse>(get).has_region_error());
+  pushes.emplace_back(TxnId::Of(10, "b1"), 30);
+  for (int round = 0; round < 2; ++round) storage_.known().OnPatrol(pushes, {});
+  EXPECT_TRUE(Call<GetResponse>(get).not_found());
+}
+
+TEST_F(CarelessClientTest, ARefusedPrewriteCannotRollBackTheLockThatItMet) {
+  Prewrite(10, "b2", "b1");
+  ASSERT_EQ(Call<PrewriteResponse>(Puts(10, {"a", "b2"})).errors_size(), 1);
+  BatchRollbackRequest rollback;
+  rollback.set_start_version(10);
+  rollback.add_keys("b2");
+  EXPECT_THAT(Call<BatchRollbackResponse>(rollback).error().abort(), HasSubstr("PrimaryMismatch"));
+  for (const char* primary : {"a", "b1"}) {
+    EXPECT_EQ(Entries(engine::Cf::kLock), 1);
+    BatchRollbackRequest named = rollback;
+    AddPrimaryHash(&named, TxnId::Of(10, primary).primary_hash);
+    EXPECT_FALSE(Call<BatchRollbackResponse>(named).has_error());
+  }
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+}
+
+TEST_F(CarelessClientTest, APessimisticTransactionMayChangeItsPrimary) {
+  Call<PessimisticLockResponse>(LockOf(10, "old"));
+  CheckTxnStatusRequest status = StatusOf(10, "old");
+  status.set_resolving_pessimistic_lock(true);
+  Call<CheckTxnStatusResponse>(status);
+  Prewrite(10, "b2", "b1");
+  EXPECT_FALSE(Call<ResolveLockResponse>(SweepOf(10, 0)).has_region_error());
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+}
+
+TEST(SharedStartsTest, ForgetsOnlyWhatWasNotNotedForLong) {
+  SharedStarts starts;
+  starts.Enable();
+  for (const uint64_t start_ts : {1, 2}) {
+    EXPECT_FALSE(starts.Note({start_ts, 7}));
+    EXPECT_TRUE(starts.Note({start_ts, 9}));
+  }
+  for (uint64_t start_ts = 3; start_ts < 3 * SharedStarts::kCapacity; ++start_ts) {
+    ASSERT_FALSE(starts.Note({start_ts, 7}));
+    if (start_ts % 1'000 == 0) starts.Note({1, 7});
+  }
+  EXPECT_TRUE(starts.Contains(1));
+  EXPECT_FALSE(starts.Contains(2));
+}
+
 TEST_F(CarelessClientTest, ASweepTellsTwoTransactionsWithOneStartApart) {
   for (const bool large : {false, true}) {
     const uint64_t start_ts = large ? 20 : 10;
@@ -245,7 +327,14 @@ TEST_F(CarelessClientTest, ASweepTellsTwoTransactionsWithOneStartApart) {
     Prewrite(start_ts, other + "2", other + "1");
     const int locks = Entries(engine::Cf::kLock);
     ResolveLockRequest sweep = SweepOf(start_ts, 0);
-    EXPECT_FALSE(Call<ResolveLockResponse>(sweep).has_error());
+    const auto reply = Send<ResolveLockResponse>(sweep);
+    EXPECT_FALSE(reply->has_value()) << "a client that meets the lock again must not spin";
+    scheduler_.RunFor(seconds(1));
+    EXPECT_EQ(reply->value().ByteSizeLong(), 0U);
+    ResolveLockRequest for_gc;
+    for_gc.add_txn_infos()->set_txn(start_ts);
+    EXPECT_THAT(Call<ResolveLockResponse>(for_gc).region_error().message(),
+                HasSubstr("two transactions"));
     EXPECT_EQ(Entries(engine::Cf::kLock), locks) << "the fate may be that of either";
     AddPrimaryHash(&sweep, TxnId::Of(start_ts, careless + "0").primary_hash);
     Call<ResolveLockResponse>(sweep);

@@ -99,6 +99,11 @@ Refusal Execute(const CheckTxnStatusRequest& request, Scope* scope,
                 CheckTxnStatusResponse* response) {
   const TxnKey& key = scope->keys[0];
   std::optional<LockRecord> lock = scope->reader.LockOf(key, request.lock_ts());
+  // The caller may cache the answer.  Until a transaction prewrites, its primary can change.
+  const bool prewritten = !request.resolving_pessimistic_lock() || (lock && !lock->pessimistic());
+  if (prewritten && (!lock || lock->primary == key.plain)) {
+    scope->known.shared_starts.Note(TxnId::Of(request.lock_ts(), key.plain));
+  }
   if (!lock) return CheckUnlocked(request, scope, response);
   if (request.verify_is_primary() && lock->primary != key.plain) {
     // A prewrite has named this key as its primary: the lock is left from an earlier statement.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/base/probe.h"
-#include "lib/base/status.h"
 #include "protocol/backup.h"
 
 namespace tikv::server {
@@ -45,7 +43,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
   }
   header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, plan_.disk_full_opt);
   if (plan_.sweep) sweep_from_.emplace();
-  surveying_ = plan_.sweep && plan_.sweep->surveys;
+  surveying_ = plan_.sweep && plan_.sweep->survey;
 }
 
 CommandTask::~CommandTask() { --storage_->running_; }
@@ -71,33 +69,6 @@ void CommandTask::Start() {
   CheckTimestamps();
 }
 
-void CommandTask::CheckTimestamps() {
-  const uint64_t newest = std::max({Finite(plan_.read_ts), plan_.written_ts, plan_.sealed_ts});
-  if (storage_->oracle_.Plausible(newest)) return Seal();
-  storage_->oracle_.Fetch(OnTimestamp([this, newest](uint64_t now) {
-    storage_->oracle_.Plausible(newest) ? Seal() : Fail(StorageError::FutureTimestamp(newest, now));
-  }));
-}
-
-// Nothing commits on a standby, whose PD stays behind the data.
-uint64_t CommandTask::SealedTs() const {
-  if (storage_->safe_points_.standby_position() != 0) return 0;
-  return header_.stale_read ? Finite(header_.read_ts) : plan_.sealed_ts;
-}
-
-// A stale read that cannot be sealed goes on as an ordinary one.
-void CommandTask::Seal() {
-  if (SealedTs() <= storage_->barrier_.floor()) return Begin();
-  if (header_.stale_read && storage_->oracle_.failing()) return Begin();
-  on_caller_ = false;
-  storage_->SyncMaxTs([this, self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
-    if (plan_.sealed_ts <= storage_->barrier_.floor()) return Begin();
-    Fail(RegionError::MaxTimestampNotSynced(
-        now.ok() ? fmt::format("PD has not reached timestamp {}", plan_.sealed_ts)
-                 : fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
-  });
-}
-
 void CommandTask::Begin() {
   ReadBarrier& barrier = storage_->barrier_;
   plan_.range || plan_.sweep ? barrier.NoteRead(plan_.read_ts, header_.region)
@@ -117,8 +88,14 @@ void CommandTask::FindKeys() {
                              std::bind_front(&CommandTask::FindKeysIn, this),
                              [self = shared_from_this()](Outcome found) {
                                if (found.error) return self->Fail(std::move(found.error));
+                               if (found.declined) return self->FinishAfterPause();
                                self->keys_.empty() ? self->Proceed() : self->LatchKeys();
                              });
+}
+
+void CommandTask::FinishAfterPause() {
+  deps_.strand->PostAfter(std::chrono::milliseconds(100),
+                          [self = shared_from_this()] { self->command_->Finish(); });
 }
 
 CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {
@@ -135,7 +112,11 @@ CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* t
       sweep_from_ = key.encoded;
       break;
     }
-    if (!plan_.sweep->wants(&reader, key) || (surveying_ && !from_start)) continue;
+    if (!plan_.sweep->wants(&reader, key)) continue;
+    if (surveying_ && !plan_.sweep->survey(&reader, key, &storage_->known_)) {
+      return {.error = reader.TakeFailure(), .declined = true};
+    }
+    if (surveying_ && !from_start) continue;
     keys_.push_back(key);
     bytes += key.encoded.size() + kMaxShortValue;
   }
@@ -143,9 +124,7 @@ CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* t
     surveying_ = sweep_from_.has_value();
     if (surveying_) {
       keys_.clear();
-    } else if (from_start) {  // One batch has covered the region, so it need not be read again.
-      std::erase_if(keys_, [&](const TxnKey& key) { return !plan_.sweep->wants(&reader, key); });
-    } else {
+    } else if (!from_start) {  // A region that one batch has covered need not be read again.
       sweep_from_.emplace();
     }
   }
@@ -216,9 +195,13 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   }
   const KeySpan span = Span();
   MvccReader reader(&view, span, deps_.reads, turn, memory_locks_);
-  MvccWriter writer(&reader, &storage_->pushed_, storage_->settings_.max_write_bytes);
-  Scope scope{
-      .reader = reader, .writer = writer, .keys = keys_, .span = span, .unfinished = unfinished_};
+  MvccWriter writer(&reader, &storage_->pushed(), storage_->settings_.max_write_bytes);
+  Scope scope{.reader = reader,
+              .writer = writer,
+              .known = storage_->known_,
+              .keys = keys_,
+              .span = span,
+              .unfinished = unfinished_};
   if (plan_.access != Access::kRead) DescribeTime(&scope);
   Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
   outcome.error = reader.TakeFailure();
@@ -235,44 +218,6 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   }
   unfinished_ = scope.unfinished;
   return outcome;
-}
-
-// Every read that did not wait for the hold came before the call to PD.  So one that is still above
-// the floor has a timestamp that PD never gave out, and a commit need not lie above it.
-void CommandTask::DescribeTime(Scope* scope) const {
-  scope->oracle = &storage_->oracle_;
-  scope->issued_ts = storage_->barrier_.floor();
-  scope->asked_pd = asked_ != Asked::kNo;
-  scope->stores_floors = deps_.cluster_format() >= kLockCareFormat;
-  if (!hold_) return;
-  scope->max_ts = std::max(scope->issued_ts, hold_->bound());
-  scope->overtaken = hold_->read_ts() > scope->max_ts && asked_ != Asked::kAnswered;
-}
-
-// A follower's leader may have collected garbage up to a safe point that this store has not heard
-// of.
-bool CommandTask::IsGuarded(const RegionView& view) const {
-  const SafePointGuard& guard = storage_->safe_points_;
-  return refreshed_ || Finite(plan_.history_ts) == 0 ||
-         (guard.KnownAsOf(view.region().since) && guard.KnowsCollections(header_.region));
-}
-
-// Only after the command has read: see SafePointGuard.
-void CommandTask::CheckSafePoint(const KeySpan& span, Outcome* outcome) const {
-  const uint64_t point = storage_->safe_points_.Above(plan_.history_ts, span.lower, span.upper);
-  if (point == 0 || outcome->error) return;
-  const bool starts_nothing = plan_.access == Access::kSettle || outcome->changes.command.empty();
-  if (plan_.repeatable && !outcome->refusal && starts_nothing) return;
-  if (plan_.decides && plan_.retried) {  // The record of an earlier commit may be gone.
-    RegionError unknown = RegionError::StaleCommand();
-    unknown.MarkUndetermined();
-    outcome->error = std::move(unknown);
-    return;
-  }
-  outcome->refusal =
-      Abort("BelowGcSafePoint", fmt::format("timestamp {} is below the GC safe point {}: the GC "
-                                            "lifetime is shorter than the transaction",
-                                            plan_.history_ts, point));
 }
 
 void CommandTask::OnRun(Outcome outcome) {
@@ -295,6 +240,14 @@ void CommandTask::OnRun(Outcome outcome) {
 void CommandTask::Write(MvccChanges changes) {
   if (KeepInMemory(changes)) return Proceed();
   if (changes.command.empty()) return OnApplied(std::move(changes));
+  if (changes.has_long_values && MeetsRangeDeletion()) {
+    on_caller_ = false;
+    deps_.strand->PostAfter(std::chrono::milliseconds(1),
+                            [self = shared_from_this(), changes = std::move(changes)]() mutable {
+                              self->Write(std::move(changes));
+                            });
+    return;
+  }
   WriteCommand command = std::move(changes.command);
   const size_t bytes = command.byte_size();
   storage_->writing_bytes_ += bytes;
@@ -307,6 +260,14 @@ void CommandTask::Write(MvccChanges changes) {
     OnApplied(std::move(changes_));
   };
   deps_.engine->AsyncWrite(header_, std::move(command), std::move(written));
+}
+
+// It stays inside the gate while it waits, so that new deletions go key by key.
+bool CommandTask::MeetsRangeDeletion() {
+  DeletionGate& gate = deps_.reads->deletion_gate();
+  if (writing_values_ == nullptr)
+    writing_values_ = gate.Enter(header_.region, DeletionGate::kValues);
+  return gate.Has(header_.region, DeletionGate::kDeletion);
 }
 
 bool CommandTask::KeepInMemory(const MvccChanges& changes) {
@@ -333,77 +294,6 @@ void CommandTask::Proceed() {
   on_caller_ = false;
   if (unfinished_) return LatchKeys();
   sweep_from_ ? FindKeys() : command_->Finish();
-}
-
-// It keeps its latches and its hold, so that what it has found stays true.
-void CommandTask::AskPd() {
-  if (asked_ != Asked::kNo) {
-    return Fail(RegionError::MaxTimestampNotSynced(asked_ == Asked::kAnswered
-                                                       ? "a key has a timestamp ahead of PD's"
-                                                       : "cannot get a timestamp from PD"));
-  }
-  PROBE("txn: a command asks PD about another client's timestamp");
-  on_caller_ = false;
-  storage_->SyncMaxTs([this, self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
-    asked_ = now.ok() ? Asked::kAnswered : Asked::kInVain;
-    Read();
-  });
-}
-
-// Earlier leaders served reads that this store has not seen; a timestamp from now is above them.
-// They may also have collected garbage up to a safe point that this store has not heard of.
-void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
-  constexpr int kMaxSyncs = 8;
-  if (++syncs_ > kMaxSyncs)
-    return Fail(RegionError::MaxTimestampNotSynced("the region keeps changing"));
-  Release();
-  storage_->SyncMaxTs(OnTimestamp([this, region = std::move(region)](uint64_t) {
-    RefreshSafePoints([this, region] {
-      region->max_ts_synced = true;
-      plan_.access == Access::kRead ? Read() : LatchKeys();
-    });
-  }));
-}
-
-// It keeps the view: during a long collection, each new one would be ahead of the safe points.
-void CommandTask::ReadAgain(RegionView view) {
-  RefreshSafePoints([this, view = std::move(view)]() mutable {
-    refreshed_ = true;
-    deps_.reads->ReadOnPool<Outcome>(header_, std::move(view),
-                                     std::bind_front(&CommandTask::RunOn, this),
-                                     std::bind_front(&CommandTask::OnRun, shared_from_this()));
-  });
-}
-
-void CommandTask::RefreshSafePoints(Task then) {
-  storage_->safe_points_.Refresh(
-      [self = shared_from_this(), then = std::move(then)](const absl::Status& status) mutable {
-        if (status.ok()) return std::move(then)();
-        self->Fail(RegionError::MaxTimestampNotSynced(
-            fmt::format("cannot get the GC safe point from PD: {}", Message(status))));
-      });
-}
-
-bool CommandTask::StandbyHasSnapshot() const {
-  return header_.read_ts != 0 && header_.read_ts <= storage_->safe_points_.standby_position();
-}
-
-// Clients retry a region error, or drop its text, so this answers with an abort.
-void CommandTask::OnStandbyFence() {
-  if (header_.read_ts == 0) {
-    return command_->Refuse(
-        Abort("ReadOnly", "the cluster is a standby, and serves only reads until it is promoted"));
-  }
-  header_.closed = on_caller_ = false;
-  if (header_.passes_standby_fence) return CheckTimestamps();
-  RefreshSafePoints([this] {
-    header_.passes_standby_fence = StandbyHasSnapshot();
-    if (header_.passes_standby_fence) return CheckTimestamps();
-    command_->Refuse(
-        Abort("StandbyBehind",
-              fmt::format("the standby has not reached timestamp {}; see `tikv-ctl standby status`",
-                          header_.read_ts)));
-  });
 }
 
 // Only a transaction's first lock gives way: it cannot be part of a deadlock.
@@ -480,15 +370,6 @@ void CommandTask::RefuseToRetry(const ReleasedLock& lock) {
                                  {{.start_ts = lock.start_ts}, lock.commit_ts}));
 }
 
-Callback<absl::StatusOr<uint64_t>> CommandTask::OnTimestamp(Callback<uint64_t> then) {
-  on_caller_ = false;
-  return [self = shared_from_this(), then = std::move(then)](absl::StatusOr<uint64_t> now) mutable {
-    if (now.ok()) return std::move(then)(*now);
-    self->Fail(RegionError::MaxTimestampNotSynced(
-        fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
-  };
-}
-
 // No wider than need be: a seek steps over all that was deleted up to its bound.
 KeySpan CommandTask::Span() const {
   if (plan_.range) return KeySpan::OfPlain(plan_.range->lower, plan_.range->upper);
@@ -504,6 +385,7 @@ void CommandTask::DropHold() {
 
 void CommandTask::Release() {
   DropHold();
+  writing_values_.reset();
   latches_.Release();
 }
 

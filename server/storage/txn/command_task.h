@@ -36,6 +36,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
     Refusal refusal;
     MvccChanges changes;
     bool unconfirmed = false;  // It wrote nothing that would prove this store to be the leader.
+    bool declined = false;     // See Sweep::survey.
   };
 
   // Whether PD was asked for a timestamp since the latches were taken and the hold was made.
@@ -47,6 +48,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Seal();
   void Begin();
   void FindKeys();
+  void FinishAfterPause();
   Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);
   void AwaitCommits();
   void LatchKeys();
@@ -58,6 +60,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void CheckSafePoint(const KeySpan& span, Outcome* outcome) const;
   void OnRun(Outcome outcome);
   void Write(MvccChanges changes);
+  bool MeetsRangeDeletion();
   bool KeepInMemory(const MvccChanges& changes);
   void OnApplied(MvccChanges changes);
   void Proceed();
@@ -89,7 +92,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   std::vector<MemoryLock> memory_locks_;   // Copied before each snapshot.
   bool on_caller_ = true;                  // Other threads that it comes by must not read.
   std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
-  bool surveying_ = false;                 // See Sweep::surveys.
+  bool surveying_ = false;                 // See Sweep::survey.
   std::optional<Unfinished> unfinished_;
   MvccChanges changes_;  // While they are being replicated.
   std::optional<MonotonicTime> wait_until_;
@@ -97,6 +100,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   Asked asked_ = Asked::kNo;
   ReadFence fence_;         // Of a replica read.
   bool refreshed_ = false;  // The safe points are newer than the view.
+  DeletionGate::Pass writing_values_;
   Latches::Guard latches_;
   std::optional<ReadBarrier::Hold> hold_;  // Ends before the latches do.
 };

@@ -108,7 +108,11 @@ class Flusher {
   Refusal FlushAgain(const TxnKey& key, const kvrpcpb::Mutation& mutation, const LockRecord& own) {
     // Also if a store of format version 1 has rewritten the lock and dropped its generation.
     if (own.generation == 0) return Abort("LockTypeNotMatch", key, start_ts_);
-    if (own.primary != request_.primary_key()) return StartTsInUse(key, start_ts_);
+    if (own.primary != request_.primary_key()) {
+      scope_->known.shared_starts.Note(own.txn());
+      scope_->known.shared_starts.Note(TxnId::Of(start_ts_, request_.primary_key()));
+      return StartTsInUse(key, start_ts_);
+    }
     if (own.generation > request_.generation()) PROBE("txn: a flush arrives after a later one");
     if (own.generation >= request_.generation()) return {};
     const bool written = ChangesValue(own.type);

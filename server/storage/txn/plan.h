@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/storage/mvcc/known_transactions.h"
 #include "server/storage/mvcc/mvcc_writer.h"
 
 namespace tikv::server {
@@ -27,8 +28,9 @@ struct Sweep {
 
   engine::Cf cf = engine::Cf::kLock;  // As for KeyCursor.
   std::function<bool(MvccReader*, const TxnKey&)> wants;
-  // `wants` may change its mind as it sees more keys, so it is shown the whole region first.
-  bool surveys = false;
+  // If set, it is shown each wanted key of the whole region before anything is written.  If it says
+  // false, the sweep does nothing, and is answered after a pause: clients try again at once.
+  std::function<bool(MvccReader*, const TxnKey&, KnownTransactions*)> survey;
   // Sweeps of one region with the same name do the same, and run only once (see SweepJoiner).
   std::string name;
 };
@@ -120,6 +122,7 @@ class TimestampOracle;
 struct Scope {
   MvccReader& reader;
   MvccWriter& writer;
+  KnownTransactions& known;
   std::span<const TxnKey> keys;  // Of the plan, in its order, or one batch of the sweep.
   const KeySpan& span;           // The plan's range.
   const TimestampOracle* oracle = nullptr;

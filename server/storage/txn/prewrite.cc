@@ -93,6 +93,8 @@ class Prewriter {
     for (const Target& target : targets_) {
       const bool same_start = target.prewritten() && target.lock->start_ts == start_ts_;
       if (same_start && target.lock->primary != request_.primary_lock()) {
+        scope_->known.shared_starts.Note(target.lock->txn());
+        scope_->known.shared_starts.Note(TxnId::Of(start_ts_, request_.primary_lock()));
         return StartTsInUse(target.key, start_ts_);
       }
     }

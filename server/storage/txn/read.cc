@@ -21,7 +21,9 @@ Plan PlanOf(const kvrpcpb::GetRequest& request) {
 
 Refusal Execute(const kvrpcpb::GetRequest& request, Scope* scope, kvrpcpb::GetResponse* response) {
   SnapshotRead read(&scope->reader, request.context(),
-                    {.ts = request.version(), .need_commit_ts = request.need_commit_ts()});
+                    {.ts = request.version(),
+                     .need_commit_ts = request.need_commit_ts(),
+                     .known = &scope->known});
   std::optional<kvrpcpb::KvPair> pair = read.Get(scope->keys[0]);
   response->set_not_found(!pair);
   if (!pair) return {};
@@ -40,7 +42,9 @@ Plan PlanOf(const kvrpcpb::BatchGetRequest& request) {
 Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
                 kvrpcpb::BatchGetResponse* response) {
   SnapshotRead read(&scope->reader, request.context(),
-                    {.ts = request.version(), .need_commit_ts = request.need_commit_ts()});
+                    {.ts = request.version(),
+                     .need_commit_ts = request.need_commit_ts(),
+                     .known = &scope->known});
   for (const TxnKey& key : scope->keys) {
     if (auto pair = read.Get(key)) *response->add_pairs() = *std::move(pair);
   }
@@ -60,8 +64,9 @@ Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope, ScanPairsResp
   MvccReader& reader = scope->reader;
   reader.Fail(reader.view().CheckScan(scope->span.lower, scope->span.upper, request.reverse()));
   if (request.limit() == 0) return {};
-  SnapshotRead read(&reader, request.context(),
-                    {.ts = request.version(), .key_only = request.key_only()});
+  SnapshotRead read(
+      &reader, request.context(),
+      {.ts = request.version(), .key_only = request.key_only(), .known = &scope->known});
   EncodedPairs& pairs = response->pairs;
   uint64_t found = 0;
   read.Scan(request.reverse(), RowsToRead(request), [&](const ScannedPair& pair) {

@@ -4,10 +4,8 @@
 #include <algorithm>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 
-#include "lib/base/probe.h"
 #include "proto/extension_fields.h"
 #include "server/storage/txn/command.h"
 
@@ -18,8 +16,9 @@ namespace {
 class Fates {
  public:
   explicit Fates(const kvrpcpb::ResolveLockRequest& request) {
-    if (request.txn_infos().empty()) {
+    if (request.txn_infos().empty() || !request.keys().empty()) {
       commit_ts_[{request.start_version(), PrimaryHashIn(request)}] = request.commit_version();
+      return;
     }
     for (const kvrpcpb::TxnInfo& info : request.txn_infos()) {
       commit_ts_[{info.txn(), PrimaryHashIn(info)}] = info.status();
@@ -50,38 +49,24 @@ class Fates {
   std::map<TxnId, uint64_t> commit_ts_;
 };
 
-// Chooses the keys of a sweep.  Other clients than the C++ driver name a transaction by its start
-// alone.  If the region has two with that start, the fate may be that of either, so both are left
-// to PD's lock patrol.
-class FatedKeys {
- public:
-  explicit FatedKeys(Fates fates) : fates_(std::move(fates)) {}
+bool HasFatedLock(const Fates& fates, MvccReader* reader, const TxnKey& key) {
+  const std::optional<LockRecord> lock = reader->Lock(key);
+  return lock && std::ranges::any_of(lock->PerTransaction(), [&](const LockRecord& held) {
+           return fates.Of(held).has_value();
+         });
+}
 
-  bool Wants(MvccReader* reader, const TxnKey& key) {
-    const std::optional<LockRecord> lock = reader->Lock(key);
-    if (!lock) return false;
-    bool wanted = false;
-    for (const LockRecord& held : lock->PerTransaction()) {
-      wanted |= fates_.Of(held) && !IsAmbiguous(held);
-    }
-    return wanted;
+// The start of a lock on this key whose fate in the request may be another transaction's, or 0.
+uint64_t FindSharedStart(const Fates& fates, MvccReader* reader, const TxnKey& key,
+                         KnownTransactions* known) {
+  const std::optional<LockRecord> lock = reader->Lock(key);
+  if (!lock) return 0;
+  for (const LockRecord& held : lock->PerTransaction()) {
+    if (held.pessimistic() || !fates.IsNamedByStartOnly(held.start_ts)) continue;
+    if (known->shared_starts.Note(held.txn())) return held.start_ts;
   }
-
- private:
-  // A pessimistic lock may name a primary that its transaction has since replaced.
-  bool IsAmbiguous(const LockRecord& lock) {
-    if (lock.pessimistic() || !fates_.IsNamedByStartOnly(lock.start_ts)) return false;
-    const uint64_t hash = lock.txn().primary_hash;
-    uint64_t& seen = primaries_.try_emplace(lock.start_ts, hash).first->second;
-    if (seen == hash) return false;
-    PROBE("txn: a sweep meets two transactions with one start");
-    seen = 0;
-    return true;
-  }
-
-  const Fates fates_;
-  std::map<uint64_t, uint64_t> primaries_;  // Hashes by start_ts; 0: there are several.
-};
+  return 0;
+}
 
 Refusal Resolve(MvccWriter* writer, const TxnKey& key, uint64_t start_ts, uint64_t commit_ts) {
   if (commit_ts == 0) return writer->Rollback(key, start_ts, /*protect=*/false);
@@ -133,17 +118,34 @@ Plan PlanOf(const kvrpcpb::ResolveLockRequest& request) {
     plan.written_ts = std::max(plan.written_ts, info.status());
   }
   const Fates fates(request);
-  plan.sweep = {.wants = std::bind_front(&FatedKeys::Wants, std::make_shared<FatedKeys>(fates)),
-                .surveys = !fates.NamesAllPrimaries(),
-                .name = fates.Text()};
+  plan.sweep = {.wants = std::bind_front(HasFatedLock, fates), .name = fates.Text()};
+  if (fates.NamesAllPrimaries()) return plan;
+  // After an error a client repeats the sweep, even once the lock that it has met is gone.  Only
+  // GC, which names many transactions, gets one: it takes success to mean that no lock is left.
+  const bool is_gc = !request.txn_infos().empty();
+  if (is_gc) plan.sweep->name += " for GC";
+  plan.sweep->survey = [fates, is_gc](MvccReader* reader, const TxnKey& key,
+                                      KnownTransactions* known) {
+    const uint64_t shared = FindSharedStart(fates, reader, key, known);
+    if (shared != 0 && is_gc) reader->Fail(SharedStartError(shared));
+    return shared == 0;
+  };
   return plan;
 }
 
 Refusal Execute(const kvrpcpb::ResolveLockRequest& request, Scope* scope,
                 kvrpcpb::ResolveLockResponse*) {
-  if (request.keys().empty()) return ResolveFound(Fates(request), scope);
-  if (request.start_version() == 0)
+  if (!request.keys().empty() && request.start_version() == 0)
     return Abort("InvalidTxnTso", "resolving specific keys requires a start_version");
+  const Fates fates(request);
+  if (request.keys().empty()) return ResolveFound(fates, scope);
+  for (const TxnKey& key : scope->keys) {
+    const uint64_t shared = FindSharedStart(fates, &scope->reader, key, &scope->known);
+    if (shared != 0) scope->reader.Fail(SharedStartError(shared));
+  }
+  // A key without a lock may have had the other transaction's, with another outcome.
+  if (scope->known.shared_starts.Contains(request.start_version()))
+    return ResolveFound(fates, scope);
   for (const TxnKey& key : scope->keys) {
     Refusal refusal =
         Resolve(&scope->writer, key, request.start_version(), request.commit_version());

@@ -25,9 +25,16 @@ Plan PlanOf(const kvrpcpb::BatchRollbackRequest& request) {
 
 Refusal Execute(const kvrpcpb::BatchRollbackRequest& request, Scope* scope,
                 kvrpcpb::BatchRollbackResponse*) {
+  const uint64_t start_ts = request.start_version();
+  const bool shared = scope->known.shared_starts.Contains(start_ts);
+  const uint64_t primary = PrimaryHashIn(request);
   for (const TxnKey& key : scope->keys) {
-    if (Refusal r = scope->writer.Rollback(key, request.start_version(), /*protect=*/false))
-      return r;
+    const auto lock = shared ? scope->reader.LockOf(key, start_ts) : std::nullopt;
+    if (lock && !lock->pessimistic() && lock->txn().primary_hash != primary) {
+      if (primary == 0) return StartTsInUse(key, start_ts);
+      continue;
+    }
+    if (Refusal r = scope->writer.Rollback(key, start_ts, /*protect=*/false)) return r;
   }
   return {};
 }
@@ -66,6 +73,7 @@ Plan PlanOf(const kvrpcpb::CleanupRequest& request) {
 Refusal Execute(const kvrpcpb::CleanupRequest& request, Scope* scope,
                 kvrpcpb::CleanupResponse* response) {
   const TxnKey& key = scope->keys[0];
+  scope->known.shared_starts.Note(TxnId::Of(request.start_version(), key.plain));
   if (const std::optional<LockRecord> lock = scope->reader.LockOf(key, request.start_version())) {
     const bool alive = request.current_ts() != 0 && !lock->ExpiredAt(request.current_ts());
     // An async commit may have been acknowledged: only its secondaries can tell.

@@ -23,7 +23,9 @@ class ScanTest : public TxnStorageTest {
         if (random->Uniform(2) == 0) Write(ts, KeyOf(i), values[random->Uniform(3)]);
       }
       if (random->Uniform(3) != 0) continue;
-      Call<PrewriteResponse>(Puts(50 + random->Uniform(3), {KeyOf(i)}, values[random->Uniform(3)]));
+      PrewriteRequest lock = Puts(50 + random->Uniform(3), {KeyOf(i)}, values[random->Uniform(3)]);
+      lock.set_primary_lock("primary");
+      Call<PrewriteResponse>(lock);
     }
   }
 

@@ -31,6 +31,9 @@ bool TxnStorage::RequireFormat(std::string_view feature, int needed, Command* co
 
 void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {
   if (StorageError error = Admit(header, command->plan())) return command->Fail(std::move(error));
+  if (!known_.shared_starts.enabled() && deps_.cluster_format() >= kLockCareFormat) {
+    known_.shared_starts.Enable();
+  }
   if (command->plan().flashback && header.flashback_ts == 0) {
     return FlashbackTask::Start(this, header, std::move(command));
   }

@@ -68,7 +68,8 @@ class TxnStorage {
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
   SafePointGuard& safe_points() { return safe_points_; }
-  PushedTransactions& pushed() { return pushed_; }
+  KnownTransactions& known() { return known_; }
+  PushedTransactions& pushed() { return known_.pushed; }
   // The highest timestamp of a read or from PD.  Takes some microseconds.
   uint64_t max_ts() const { return barrier_.max_ts(); }
   // Commands under way, and the bytes of theirs that are being replicated.
@@ -101,7 +102,7 @@ class TxnStorage {
   LockWaits waits_;
   MemoryLocks memory_locks_;
   LockReplicator lock_replicator_;
-  PushedTransactions pushed_;
+  KnownTransactions known_;
   SweepJoiner sweeps_;
 };
 

@@ -234,16 +234,36 @@ TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
 TEST_F(TxnStorageTest, DeleteRangeSparesRawKeys) {
   for (const char* key : {"b", "d1", "d2", "f"}) Write(10, key, std::string(300, 'v'));
   engine::WriteBatch raw;
-  for (const char* key : {"c", "cc", "e", "g"}) raw.Put(engine::Cf::kDefault, DataKey(key), "raw");
+  Call<PrewriteResponse>(Puts(20, {"d3"}));
+  const auto families = {engine::Cf::kDefault, engine::Cf::kLock, engine::Cf::kWrite};
+  for (const engine::Cf cf : families) {
+    for (const char* key : {"c", "cc", "e", "g"}) raw.Put(cf, DataKey(key), "raw");
+  }
   ASSERT_TRUE(engine_.kv().Write(&raw).ok());
   DeleteRangeRequest request;
   request.set_start_key("a");
   request.set_end_key("z");
   EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
-  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
-  EXPECT_EQ(Entries(engine::Cf::kDefault), 4);
-  engine::PinnedValue value;
-  EXPECT_TRUE(engine_.kv().Get(engine::Cf::kDefault, DataKey("e"), &value).value_or(false));
+  for (const engine::Cf cf : families) {
+    EXPECT_EQ(Entries(cf), 4);
+    engine::PinnedValue value;
+    EXPECT_TRUE(engine_.kv().Get(cf, DataKey("e"), &value).value_or(false));
+  }
+}
+
+TEST_F(TxnStorageTest, ALongValueWaitsForARawRangeDeletion) {
+  DeletionGate& gate = reads_.deletion_gate();
+  DeletionGate::Pass deleting = gate.Enter(region_, DeletionGate::kDeletion);
+  Write(10, "short", "v");
+  const auto reply = Send<PrewriteResponse>(Puts(20, {"long"}, std::string(300, 'v')));
+  scheduler_.RunFor(milliseconds(10));
+  EXPECT_FALSE(reply->has_value());
+  EXPECT_TRUE(gate.Has(region_, DeletionGate::kValues));
+  deleting.reset();
+  scheduler_.RunFor(milliseconds(10));
+  EXPECT_EQ(reply->value().errors_size(), 0);
+  EXPECT_EQ(Entries(engine::Cf::kDefault), 1);
+  EXPECT_FALSE(gate.Has(region_, DeletionGate::kValues));
 }
 
 TEST_F(TxnStorageTest, AWaitChainCarriesTheTagsOfItsRequests) {

@@ -1,4 +1,4 @@
-#include "server/storage/gc/version_summary.h"
+#include "server/storage/mvcc/version_summary.h"
 
 #include <algorithm>
 
