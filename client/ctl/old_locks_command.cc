@@ -94,6 +94,13 @@ absl::StatusOr<std::string> ResolveOldTransaction(const PdApi& pd, const DataFor
   if (primary) {
     ASSIGN_OR_RETURN(const std::string key, format.Parse(*primary));
     request["primary"] = Hex(key);
+    // The listing escapes bytes that cannot be typed.
+    ASSIGN_OR_RETURN(const json listing, pd.Read(kOldLocksPath));
+    for (const json& txn : MemberOf(listing, "transactions")) {
+      const std::string hex = TextAt(txn, "primary");
+      if (NumberAt(txn, "start_ts") == start_ts && format.Show(Unhex(hex).value_or("")) == *primary)
+        request["primary"] = hex;
+    }
   }
   RETURN_IF_ERROR(AskToEnd(pd, request, start_ts).status());
   for (int failures = 0;; std::this_thread::sleep_for(kPollInterval)) {

@@ -200,6 +200,29 @@ func TestKindsDestroyingARangeSparesRawKeys(t *testing.T) {
 	}
 }
 
+func TestKindsRangeDeletionsSpareARawKeyThatLooksLikeAValue(t *testing.T) {
+	t.Parallel()
+	s := single(t, "")
+	calls, lookalike := s.storeCalls(), "m\x00\x00\x00\x00\x00\x00\x00\xf812345678"
+	require.Nil(t, calls.rawPut("default", lookalike, "raw"))
+	s.await("PD to record it", func() bool {
+		var kinds map[string]bool
+		return s.Admin("GET", "/pd/api/v1/cluster/key-kinds", "", &kinds) == nil && kinds["lookalike"]
+	})
+	s.ctl("txn", "put", "l", strings.Repeat("v", 300))
+	require.Nil(t, calls.deleteRange(s.ctx, "a", "z"))
+	s.Kill()
+	must(t, s.StartStopped(s.ctx))
+	s.ctl("txn", "put", "n", strings.Repeat("v", 300))
+	calls = s.storeCalls()
+	destroyed, err := tikvpb.NewTikvClient(calls.onlyStore()).UnsafeDestroyRange(s.ctx,
+		&kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte("a"), EndKey: []byte("z")})
+	must(t, err)
+	require.Empty(t, destroyed.Error)
+	require.Equal(t, "raw", string(calls.rawGet(lookalike).Value))
+	require.Len(t, strings.Fields(s.ctl("raw", "scan", "--keys-only")), 1)
+}
+
 func TestKindsAreFoundInOlderData(t *testing.T) {
 	t.Parallel()
 	s := beforeKeyKinds(t, eagerSplits)

@@ -83,19 +83,25 @@ func (m team) locks() int {
 
 func canBePushed(r *kvrpcpb.PrewriteRequest) { r.MinCommitTs = r.StartVersion + 1 }
 
+// logPosition is 0 while it is not known.
+func (n neighbors) logPosition(writer ctlJob) uint64 {
+	require.True(n.t, writer.Running())
+	var status struct {
+		Log struct {
+			Timestamp uint64 `json:",string"`
+		}
+	}
+	if n.c.Admin("GET", "/pd/api/v1/backup/status", "", &status) != nil {
+		return 0
+	}
+	return status.Log.Timestamp
+}
+
 // awaitLog waits until the continuous backup has all commits so far.
 func (n neighbors) awaitLog(writer ctlJob) {
 	n.t.Helper()
 	goal := n.shop.now()
-	cluster.Await(n.t, "the log", func() bool {
-		require.True(n.t, writer.Running())
-		var status struct {
-			Log struct {
-				Timestamp uint64 `json:",string"`
-			}
-		}
-		return n.c.Admin("GET", "/pd/api/v1/backup/status", "", &status) == nil && status.Log.Timestamp > goal
-	})
+	cluster.Await(n.t, "the log", func() bool { return n.logPosition(writer) > goal })
 }
 
 func (n neighbors) startsLog() ctlJob {
@@ -151,6 +157,32 @@ func TestClientGoTearsNoTransactionWhoseStartAnotherHasUsed(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "new", string(got.Value))
 	}
+}
+
+func TestOneOfTwoWithAStartIsEndedByItsPrimaryAsPrinted(t *testing.T) {
+	n := startNeighbors(t)
+	start := n.shop.now()
+	require.Empty(t, n.careless.prewrite(start, time.Hour, []string{"a/\x01"}, canBePushed))
+	require.Empty(t, n.shop.prewrite(start, time.Hour, []string{"b/k"}, canBePushed))
+	n.awaits("locks --old", `(?s)a/\\x01.*b/k|b/k.*a/\\x01`)
+	n.does(fmt.Sprintf(`locks --resolve %d --primary a/\x01`, start))
+	require.Equal(t, []int{0, 1}, []int{n.careless.locks(), n.shop.locks()})
+}
+
+// Each is locked long after it began, and the next one comes before PD has pushed it.
+func TestLateLocksInARowDoNotStopTheLog(t *testing.T) {
+	n := startNeighbors(t)
+	writer, start := n.startsLog(), n.shop.now()
+	lockNext := func() {
+		start++
+		require.Empty(t, n.careless.prewrite(start, time.Hour, []string{fmt.Sprint("a/", start)}, canBePushed))
+	}
+	lockNext()
+	goal := n.shop.now() + 2000<<18
+	cluster.Await(t, "the log", func() bool {
+		lockNext()
+		return n.logPosition(writer) > goal
+	})
 }
 
 func TestTransactionsWithOneStartStayApart(t *testing.T) {

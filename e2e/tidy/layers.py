@@ -20,9 +20,9 @@ LAYERS = {
         server/port server/coprocessor/types
         server/admission server/tenants server/load server/raftstore server/coprocessor/codec server/coprocessor/expr
         server/raftstore/apply server/raftstore/router server/raftstore/snapshot server/storage/scheduler
-        server/raftstore/peer server/raftstore/transport server/storage/mvcc server/storage/raw server/coprocessor/exec
-        server/raftstore/pipeline server/storage/locks server/coprocessor/analyze
-        server/raftstore/shard server/storage/txn
+        server/raftstore/peer server/raftstore/transport server/storage/mvcc server/coprocessor/exec
+        server/raftstore/pipeline server/storage/locks server/storage/raw
+        server/raftstore/shard server/storage/txn server/coprocessor/analyze
         server/raftstore/store server/storage/gc
         server/coprocessor server/importer server/resolved_ts
         server/backup server/cdc

@@ -97,7 +97,7 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
     RETURN_IF_ERROR(
         About("certificate", files.cert_path, Identify(SSL_CTX_get0_certificate(native)).status()));
   }
-  if (server) made->validity_ = ValidityOf(native);
+  if (has_cert) made->validity_ = ValidityOf(native);
   if (prepare) prepare(native);
   return made;
 }

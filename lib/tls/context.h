@@ -46,7 +46,7 @@ class Context {
   void CopyTo(ssl_ctx_st* other) const;
   // For a library that takes only text.  It is written anew from what was checked.
   const Pem& pem() const { return pem_; }
-  // REQUIRES: it is a server's.
+  // REQUIRES: it has a certificate, as a server's does.
   const CertificateValidity& validity() const { return validity_; }
 
  private:

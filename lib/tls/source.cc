@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,15 @@ absl::StatusOr<Pem> ReadParts(const Files& files, Pem pem) {
   return pem;
 }
 
+// Null if peers accept the dates of its certificate now.
+const char* FaultOfDates(const Context& context) {
+  if (context.pem().cert.empty()) return nullptr;
+  const ValidityPeriod& period = context.validity().certificate;
+  const int64_t now = std::time(nullptr);
+  if (now < period.start) return "it is not valid yet";
+  return now >= period.expiry ? "it has expired" : nullptr;
+}
+
 }  // namespace
 
 Source::Source(SourceOptions options) : options_(std::move(options)) {
@@ -68,14 +78,22 @@ absl::StatusOr<std::shared_ptr<const Context>> Source::Current() {
 bool Source::Reload() {
   next_look_ = std::chrono::steady_clock::now() + options_.interval;
   absl::StatusOr<Pem> pem = ReadParts(options_.files, options_.texts);
-  if (seen_.has_value() && *seen_ == pem) return false;
-  verdict_ = pem.status();
-  if (pem.ok()) {
-    auto made = Context::Make(*pem, options_.files, options_.side, options_.prepare);
+  const bool changed = !seen_.has_value() || *seen_ != pem;
+  if (changed) {
+    auto made = pem.ok() ? Context::Make(*pem, options_.files, options_.side, options_.prepare)
+                         : pem.status();
     verdict_ = made.status();
-    if (made.ok()) current_ = *std::move(made);
+    waiting_ = made.value_or(nullptr);
+    seen_.emplace(std::move(pem));
   }
-  seen_.emplace(std::move(pem));
+  if (waiting_ == nullptr) return changed;
+  if (const char* fault = FaultOfDates(*waiting_);
+      fault != nullptr && current_ != nullptr && FaultOfDates(*current_) == nullptr) {
+    verdict_ = InvalidArgument("certificate {}: {}", options_.files.cert_path, fault);
+    return changed;
+  }
+  verdict_ = absl::OkStatus();
+  current_ = std::exchange(waiting_, nullptr);
   return true;
 }
 

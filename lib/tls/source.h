@@ -46,6 +46,8 @@ class Source {
   std::optional<absl::StatusOr<Pem>> seen_ ABSL_GUARDED_BY(mutex_);  // At the last look.
   absl::Status verdict_ ABSL_GUARDED_BY(mutex_);                     // On what was seen.
   std::shared_ptr<const Context> current_ ABSL_GUARDED_BY(mutex_);
+  // What was seen, while it is held back for the dates of its certificate.
+  std::shared_ptr<const Context> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 // For a quick error at the start.  OK if the files are usable, or if there are none.  A server

@@ -115,6 +115,16 @@ TEST_P(SourceTest, AServerDoesNotShowACertificateThatOthersRefuse) {
   EXPECT_EQ(CheckFiles(files_, GetParam()).ok(), GetParam() == Side::kClient);
 }
 
+TEST_P(SourceTest, KeepsAValidCertificateRatherThanAnExpiredOne) {
+  const auto valid = *source_.Current();
+  certificates_.Replace("one", {.seconds = -1});
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(*source_.Current(), valid);
+  ASSERT_EQ(reports_.size(), 1U);
+  EXPECT_THAT(reports_[0].ToString(), HasSubstr("has expired"));
+  certificates_.Replace("one");
+  EXPECT_NE(*source_.Current(), valid);
+}
+
 INSTANTIATE_TEST_SUITE_P(BothSides, SourceTest, ::testing::Values(Side::kClient, Side::kServer));
 
 }  // namespace

@@ -55,6 +55,7 @@ absl::Status Heartbeats::ApplyStoreReport(const LockedState& state,
   parts_.mode.OnStoreHeartbeat(state, request, reply);
   parts_.format.LearnFromStore(state, *store, ClusterFormatIn(request));
   parts_.key_kinds.OnStoreHeartbeat(state, KeyKindsIn(request));
+  AddKeyKinds(reply, state->key_kinds());
   reply->set_cluster_version(state->config.cluster_version().Text());
   AddClusterFormat(reply, state->usable_format());
   reply->set_state(store->meta.node_state());

@@ -159,7 +159,9 @@ absl::Status OldTransactions::Doom(uint64_t start_ts, const std::optional<std::s
     named.push_back(&it->second);
     primaries.insert(it->first.txn.primary_hash);
   }
-  if (named.empty()) return NotFound("no store has reported a lock of transaction {}", start_ts);
+  if (named.empty())
+    return NotFound("no store has reported a lock of transaction {}{}", start_ts,
+                    primary ? " with that primary key" : "");
   if (primaries.size() > 1) {
     return InvalidArgument("{} transactions began at {}: name the primary key of one",
                            primaries.size(), start_ts);

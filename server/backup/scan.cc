@@ -6,8 +6,8 @@
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
 #include "server/codec/write_view.h"
+#include "server/storage/mvcc/txn_values.h"
 #include "server/storage/mvcc/version_summary.h"
-#include "server/storage/raw/txn_values.h"
 
 namespace tikv::server {
 namespace {

@@ -34,30 +34,32 @@ void LockSet::Apply(const WriteOperation& operation) {
 void LockSet::Add(std::string_view data_key, std::string_view record) {
   const std::optional<LockSummary> lock = LockRecord::Peek(record);
   if (!lock || !lock->changes_value) return;
+  const uint64_t floor = LockRecord::PeekFloor(record);
   const auto known = by_txn_.find(lock->txn);
+  if (known != by_txn_.end()) known->second.floor = std::min(known->second.floor, floor);
   const bool large = known != by_txn_.end() && known->second.tracked >= kLargeTransactionLocks;
   const size_t bytes = kLockOverheadBytes + data_key.size();
   if (!budget_.Fits(bytes + (large ? budget_.limit / 2 : 0)) ||
       BUGGIFY("cdc: the budget for locks is used up")) {
     PROBE("cdc: a lock exceeds the budget");
-    return AddUntracked(data_key, lock->txn);
+    return AddUntracked(data_key, lock->txn, floor);
   }
   const bool is_new = by_key_.emplace(data_key, lock->txn).second;
   CHECK(is_new);
   budget_.Take(bytes);
-  ++by_txn_[lock->txn].tracked;
+  ++by_txn_.try_emplace(lock->txn, Locks{.floor = floor}).first->second.tracked;
 }
 
-void LockSet::AddUntracked(std::string_view data_key, TxnId txn) {
+void LockSet::AddUntracked(std::string_view data_key, TxnId txn, uint64_t floor) {
   const auto known = by_txn_.find(txn);
   if (known != by_txn_.end() && !known->second.untracked.empty()) return;
   if (untracked_txns_ < kMaxUntrackedTransactions) {
     ++untracked_txns_;
-    by_txn_[txn].untracked = data_key;
+    by_txn_.try_emplace(txn, Locks{.floor = floor}).first->second.untracked = data_key;
   } else if (!rest_ || txn.start_ts <= rest_->start_ts) {
     if (rest_) by_txn_.erase(*rest_);
     rest_ = TxnId{txn.start_ts, 0};
-    by_txn_[*rest_].untracked = data_key;
+    by_txn_[*rest_] = {.floor = 0, .untracked = std::string(data_key)};
   }
 }
 
@@ -80,7 +82,8 @@ std::pair<uint64_t, LockSet::ByTxn::const_iterator> LockSet::Lowest(
     const PushedTransactions& pushed) const {
   std::pair<uint64_t, ByTxn::const_iterator> lowest{UINT64_MAX, by_txn_.end()};
   for (auto it = by_txn_.begin(); it != by_txn_.end() && it->first.start_ts < lowest.first; ++it) {
-    if (const uint64_t limit = pushed.Limit(it->first); limit < lowest.first) lowest = {limit, it};
+    const uint64_t limit = std::max(pushed.Limit(it->first), it->second.floor);
+    if (limit < lowest.first) lowest = {limit, it};
   }
   return lowest;
 }

@@ -70,12 +70,13 @@ class LockSet {
   // Of one transaction.
   struct Locks {
     size_t tracked = 0;
+    uint64_t floor = 0;     // The lowest commit_floor that one of them has had.
     std::string untracked;  // The data key of one that did not fit, if any.
   };
   using ByTxn = std::map<TxnId, Locks>;
 
   void Add(std::string_view data_key, std::string_view record);
-  void AddUntracked(std::string_view data_key, TxnId txn);
+  void AddUntracked(std::string_view data_key, TxnId txn, uint64_t floor);
   void Erase(ByKey::iterator first, ByKey::iterator last);
   // The limit, and the transaction that sets it.
   std::pair<uint64_t, ByTxn::const_iterator> Lowest(const PushedTransactions& pushed) const;

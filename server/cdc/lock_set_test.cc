@@ -67,5 +67,17 @@ TEST(LockSetTest, ALargeTransactionIsPushedAndLeavesRoomForOthers) {
   EXPECT_EQ(locks.Limit(pushed), 50U);
 }
 
+TEST(LockSetTest, ALateLockHoldsFromItsFloor) {
+  MemoryBudget budget{.limit = 1 << 20};
+  LockSet locks(&budget);
+  for (const auto& [key, floor] : {std::pair("za", 90), {"zb", 70}, {"zc", 80}}) {
+    locks.Apply({WriteOperation::kPut, engine::Cf::kLock, key,
+                 LockRecord{.start_ts = 5, .commit_floor = static_cast<uint64_t>(floor)}.Encode()});
+  }
+  EXPECT_EQ(locks.Limit(kNonePushed), 70U);
+  Lock(&locks, "zd", 5);
+  EXPECT_EQ(locks.Limit(kNonePushed), 5U);
+}
+
 }  // namespace
 }  // namespace tikv::server::cdc

@@ -71,6 +71,9 @@ class Fields {
     if (!Tag('v')) return std::nullopt;
     return std::string(Bytes(Byte()));
   }
+  void SkipShortValue() {
+    if (Tag('v')) Bytes(Byte());
+  }
   std::optional<LastChange> LastChangeHint() {
     if (!rest_.starts_with('l')) return std::nullopt;
     return LastChange{.commit_ts = Number('l'), .distance = Varint()};
@@ -192,6 +195,22 @@ std::optional<LockSummary> LockRecord::Peek(std::string_view bytes) {
   const uint64_t start_ts = in.Varint();
   if (!in.ok()) return std::nullopt;
   return LockSummary{TxnId::Of(start_ts, primary), ChangesValue(type)};
+}
+
+// Steps over the fields that DecodeSingleLock reads.
+uint64_t LockRecord::PeekFloor(std::string_view bytes) {
+  Fields in(bytes);
+  in.Type(RecordType::kPessimistic);
+  in.Framed();
+  in.Varint();
+  in.Varint();
+  in.SkipShortValue();
+  for (const char tag : {'f', 't', 'c'}) in.Number(tag);
+  for (uint64_t left = in.Tag('a') ? in.Varint() : 0; left > 0 && in.ok(); --left) in.Framed();
+  in.Number('g');
+  if (in.Tag('s')) in.Varint();
+  const uint64_t floor = in.Number('m');
+  return in.ok() ? floor : 0;
 }
 
 WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {

@@ -97,6 +97,8 @@ struct LockRecord {
   static std::optional<LockRecord> Decode(std::string_view bytes);  // nullopt: damaged.
   // nullopt: damaged.  It does not check the rest of the record.
   static std::optional<LockSummary> Peek(std::string_view bytes);
+  // Its commit_floor, without copying anything.  0 for a shared or damaged lock.
+  static uint64_t PeekFloor(std::string_view bytes);
 };
 
 // Where the newest put or delete below a write record is, so that readers can skip the records in

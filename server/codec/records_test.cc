@@ -111,6 +111,22 @@ TEST(WriteRecord, TheLastChangeComesLast) {
   EXPECT_FALSE(WriteRecord::Decode(without + "l123"));
 }
 
+TEST(LockRecordTest, ItsFloorCanBeReadAlone) {
+  LockRecord lock{.primary = "p", .start_ts = 5, .ttl_ms = 3'000};
+  EXPECT_EQ(LockRecord::PeekFloor(lock.Encode()), 0U);
+  lock.commit_floor = 77;
+  EXPECT_EQ(LockRecord::PeekFloor(lock.Encode()), 77U);
+  lock.short_value = "m12345678";
+  lock.for_update_ts = lock.txn_size = lock.min_commit_ts = lock.generation = lock.txn_source = 9;
+  lock.async_commit = true;
+  lock.secondaries = {"a", "m"};
+  const std::string bytes = lock.Encode();
+  EXPECT_EQ(LockRecord::PeekFloor(bytes), 77U);
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(LockRecord::PeekFloor(bytes.substr(0, size)), 0U);
+  }
+}
+
 }  // namespace
 
 }  // namespace tikv::server

@@ -147,6 +147,9 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
   if (reply.ok()) {
     if (!FollowFormat(ClusterFormatIn(*reply))) return;
     FollowReplicationMode(reply->replication_status(), sent);
+    // Only a leader sees them written, and range deletions must spare them on every store.
+    if ((KeyKindsIn(*reply) & protocol::kLookalikeKeys) != 0)
+      key_kinds_.Note(protocol::kLookalikeKeys);
   } else {
     LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});
   }

@@ -19,12 +19,13 @@ LockSummary SummaryOf(const LockRecord& lock) {
   return {lock.PerTransaction().front().txn(), ChangesValue(lock.type)};
 }
 
-// Keeps the key with the lower hash, so that the samples spread over a transaction's regions.
-void Resample(std::string_view data_key, std::string* sample) {
-  if (sample->empty() || HashOfKey(data_key) < HashOfKey(*sample)) *sample = data_key;
-}
-
 }  // namespace
+
+// Keeps the key with the lower hash, so that the samples spread over a transaction's regions.
+void LockTracker::Sample::Cover(std::string_view other_key, uint64_t other_floor) {
+  if (data_key.empty() || HashOfKey(other_key) < HashOfKey(data_key)) data_key = other_key;
+  floor = std::min(floor, other_floor);
+}
 
 LockTracker::Shard& LockTracker::ShardOf(std::string_view data_key) {
   return shards_.Of(HashOfKey(data_key));
@@ -34,17 +35,22 @@ void LockTracker::OnApplied(const WriteOperation& operation) {
   CHECK(operation.cf == engine::Cf::kLock);
   if (operation.kind == WriteOperation::kDelete) Remove(operation.data_key);
   if (operation.kind != WriteOperation::kPut) return;
-  if (const auto lock = LockRecord::Peek(operation.value)) Add(operation.data_key, *lock);
+  if (const auto lock = LockRecord::Peek(operation.value)) {
+    Add(operation.data_key, *lock,
+        lock->changes_value ? LockRecord::PeekFloor(operation.value) : 0);
+  }
 }
 
-void LockTracker::Add(std::string_view data_key, const LockSummary& lock) {
+void LockTracker::Add(std::string_view data_key, const LockSummary& lock, uint64_t floor) {
   Shard& shard = ShardOf(data_key);
   const MutexLock guard(&shard.mutex);
   const auto it = shard.locks.lower_bound(data_key);
   if (it != shard.locks.end() && it->first == data_key) {
     // A scan and a write may report one key in either order.  So the entry covers both locks, and
     // no push applies to it until Verify has corrected it.
-    LockSummary& known = it->second;
+    auto& [known, known_floor] = it->second;
+    if (lock.changes_value)
+      known_floor = known.changes_value ? std::min(known_floor, floor) : floor;
     if (known.txn != lock.txn) known.txn = {std::min(known.txn.start_ts, lock.txn.start_ts), 0};
     known.changes_value |= lock.changes_value;
     return;
@@ -53,9 +59,9 @@ void LockTracker::Add(std::string_view data_key, const LockSummary& lock) {
   const bool reduces = shard.bytes >= max_shard_bytes_ && !overflow && !shard.large.contains(lock);
   if (reduces) shard.ReduceLargest();
   if (const auto large = shard.large.find(lock); large != shard.large.end()) {
-    Resample(data_key, &large->second);
+    large->second.Cover(data_key, floor);
   } else if (shard.bytes < max_shard_bytes_) {
-    shard.locks.emplace_hint(reduces ? shard.locks.end() : it, data_key, lock);
+    shard.locks.emplace_hint(reduces ? shard.locks.end() : it, data_key, Entry{lock, floor});
     shard.bytes += data_key.size() + kTrackedLockOverhead;
   } else if (!overflow || lock.txn.start_ts < overflow->first.txn.start_ts) {
     overflow.emplace(LockSummary{{lock.txn.start_ts, 0}, lock.changes_value}, data_key);
@@ -64,20 +70,20 @@ void LockTracker::Add(std::string_view data_key, const LockSummary& lock) {
 
 void LockTracker::Shard::ReduceLargest() {
   std::map<LockSummary, size_t> counts;
-  for (const auto& [key, lock] : locks) ++counts[lock];
+  for (const auto& [key, entry] : locks) ++counts[entry.lock];
   const auto largest = std::ranges::max_element(counts, {}, [](const auto& e) { return e.second; });
   if (largest == counts.end() || largest->first.txn.primary_hash == 0 ||
       largest->second < std::max<size_t>(locks.size() / kMaxLargePerShard, 2) ||
       large.size() >= kMaxLargePerShard) {
     return;
   }
-  std::string& sample = large[largest->first];
+  Sample& sample = large[largest->first];
   for (auto it = locks.begin(); it != locks.end();) {
-    if (it->second != largest->first) {
+    if (it->second.lock != largest->first) {
       ++it;
       continue;
     }
-    Resample(it->first, &sample);
+    sample.Cover(it->first, it->second.floor);
     bytes -= it->first.size() + kTrackedLockOverhead;
     it = locks.erase(it);
   }
@@ -91,7 +97,8 @@ void LockTracker::Remove(std::string_view data_key) {
     shard.bytes -= data_key.size() + kTrackedLockOverhead;
     shard.locks.erase(it);
   }
-  if (std::erase_if(shard.large, [&](const auto& e) { return e.second == data_key; }) > 0) {
+  if (std::erase_if(shard.large, [&](const auto& e) { return e.second.data_key == data_key; }) >
+      0) {
     RequestScan();
   }
   for (auto& overflow : shard.overflow) {
@@ -114,7 +121,8 @@ absl::StatusOr<bool> LockTracker::ScanRange(std::string lower, std::string upper
   const bool found = it->Valid();
   for (; it->Valid(); it->Next()) {
     // Raw clients may keep anything in this family.
-    if (const auto lock = LockRecord::Decode(it->value())) Add(it->key(), SummaryOf(*lock));
+    if (const auto lock = LockRecord::Decode(it->value()))
+      Add(it->key(), SummaryOf(*lock), lock->commit_floor);
   }
   if (it->status().ok()) return found;
   RequestScan();
@@ -146,22 +154,27 @@ absl::StatusOr<std::optional<LockRecord>> LockTracker::Verify(std::string_view d
     RequestScan();
     return current.status();
   }
-  if (*current) Add(data_key, SummaryOf(**current));
+  if (*current) Add(data_key, SummaryOf(**current), (*current)->commit_floor);
   return std::optional<LockRecord>();
 }
 
-LockTracker::Candidates LockTracker::StartedBefore(uint64_t ts) {
+LockTracker::Candidates LockTracker::StartedBefore(uint64_t ts,
+                                                   std::map<LockSummary, uint64_t>* floors) {
   Candidates found;
   for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
     Shard& shard = shards_[i];
     const MutexLock guard(&shard.mutex);
-    const auto add = [&](const LockSummary& lock, const std::string& key) {
-      if (lock.txn.start_ts < ts) found[lock].push_back(key);
+    const auto add = [&](const LockSummary& lock, const std::string& key, uint64_t floor) {
+      if (lock.txn.start_ts >= ts) return;
+      found[lock].push_back(key);
+      if (floors == nullptr) return;
+      uint64_t& lowest = floors->try_emplace(lock, floor).first->second;
+      lowest = std::min(lowest, floor);
     };
-    for (const auto& [key, lock] : shard.locks) add(lock, key);
-    for (const auto& [lock, key] : shard.large) add(lock, key);
+    for (const auto& [key, entry] : shard.locks) add(entry.lock, key, entry.floor);
+    for (const auto& [lock, sample] : shard.large) add(lock, sample.data_key, sample.floor);
     for (const auto& overflow : shard.overflow) {
-      if (overflow) add(overflow->first, overflow->second);
+      if (overflow) add(overflow->first, overflow->second, 0);
     }
   }
   return found;
@@ -171,10 +184,11 @@ LockTracker::Candidates LockTracker::StartedBefore(uint64_t ts) {
 absl::StatusOr<std::optional<TrackedLock>> LockTracker::Oldest(uint64_t ts,
                                                                const PushedTransactions& pushed) {
   for (;;) {
-    Candidates candidates = StartedBefore(ts);
+    std::map<LockSummary, uint64_t> floors;
+    Candidates candidates = StartedBefore(ts, &floors);
     std::multimap<uint64_t, Candidates::pointer> by_limit;
     for (auto& entry : candidates) {
-      const uint64_t limit = pushed.Limit(entry.first.txn);
+      const uint64_t limit = std::max(pushed.Limit(entry.first.txn), floors[entry.first]);
       if (entry.first.changes_value && limit < ts) by_limit.emplace(limit, &entry);
     }
     bool replaced = false;

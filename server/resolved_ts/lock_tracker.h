@@ -23,7 +23,7 @@ namespace tikv::server {
 
 // The lock of a put or a delete.
 struct TrackedLock {
-  uint64_t limit_ts = 0;  // As PushedTransactions::Limit.
+  uint64_t limit_ts = 0;  // Its transaction commits above, by its floor or by a push.
   uint64_t start_ts = 0;
   std::string data_key;
 
@@ -60,19 +60,30 @@ class LockTracker {
   // afterwards.
   absl::StatusOr<std::optional<TrackedLock>> Oldest(uint64_t ts, const PushedTransactions& pushed);
   // Of the transactions that began below `ts`.  Pass each key to Verify before using it.
-  Candidates StartedBefore(uint64_t ts);
+  // `floors` gets the lowest commit_floor among the locks of each.
+  Candidates StartedBefore(uint64_t ts, std::map<LockSummary, uint64_t>* floors = nullptr);
   // The key's stored lock, if it is the expected one.  If not, this corrects the tracker.
   absl::StatusOr<std::optional<LockRecord>> Verify(std::string_view data_key,
                                                    const LockSummary& expected);
 
  private:
+  struct Entry {
+    LockSummary lock;
+    uint64_t floor = 0;
+  };
+  struct Sample {
+    std::string data_key;
+    uint64_t floor = UINT64_MAX;  // The lowest of the locks that it stands for.
+
+    void Cover(std::string_view other_key, uint64_t other_floor);
+  };
   // The locks whose keys hash to it.
   struct Shard {
     Mutex mutex;
-    std::map<std::string, LockSummary, std::less<>> locks ABSL_GUARDED_BY(mutex);  // By data key.
+    std::map<std::string, Entry, std::less<>> locks ABSL_GUARDED_BY(mutex);  // By data key.
     size_t bytes ABSL_GUARDED_BY(mutex) = 0;
     // One key for all locks of a large transaction.
-    std::map<LockSummary, std::string> large ABSL_GUARDED_BY(mutex);
+    std::map<LockSummary, Sample> large ABSL_GUARDED_BY(mutex);
     // One for all that found no room, by changes_value.  Its primary is not known.
     std::array<std::optional<std::pair<LockSummary, std::string>>, 2> overflow
         ABSL_GUARDED_BY(mutex);
@@ -82,7 +93,7 @@ class LockTracker {
 
   void RequestScan() { needs_scan_ = true; }
   Shard& ShardOf(std::string_view data_key);
-  void Add(std::string_view data_key, const LockSummary& lock);
+  void Add(std::string_view data_key, const LockSummary& lock, uint64_t floor);
   void Remove(std::string_view data_key);
   absl::StatusOr<std::optional<LockRecord>> Stored(std::string_view data_key) const;
 

@@ -15,12 +15,13 @@ class LockTrackerTest : public testing::Test {
  protected:
   // A `start_ts` of 0 unlocks.
   void Write(const std::string& key, uint64_t start_ts, bool reported = true,
-             RecordType type = RecordType::kPut, const std::string& primary = "") {
+             RecordType type = RecordType::kPut, const std::string& primary = "",
+             uint64_t floor = 0) {
+    LockRecord lock{type, primary.empty() ? key : primary, start_ts};
+    lock.commit_floor = floor;
     WriteCommand command;
-    start_ts == 0
-        ? command.Delete(engine::Cf::kLock, key)
-        : command.Put(engine::Cf::kLock, key,
-                      LockRecord{type, primary.empty() ? key : primary, start_ts}.Encode());
+    start_ts == 0 ? command.Delete(engine::Cf::kLock, key)
+                  : command.Put(engine::Cf::kLock, key, lock.Encode());
     engine::WriteBatch batch;
     ASSERT_TRUE(WriteCommand::AppendTo(command.encoded(), &batch).ok());
     ASSERT_TRUE(engine_->Write(&batch).ok());
@@ -132,6 +133,16 @@ TEST_F(LockTrackerTest, ReportsTakeTurnsAmongTooManyTransactions) {
     EXPECT_EQ(report.locks_size(), count);
     EXPECT_TRUE(report.partial());
   }
+}
+
+TEST_F(LockTrackerTest, ALateLockHoldsFromItsFloor) {
+  Write("a", 5, true, RecordType::kPessimistic, "p");
+  Write("a", 5, true, RecordType::kPut, "p", 70);
+  Write("b", 5, true, RecordType::kPut, "p", 90);
+  EXPECT_EQ(Oldest(), 70U);
+  Write("a", 0);
+  EXPECT_EQ(Oldest(), 90U);
+  EXPECT_EQ(Oldest(80), 0U);
 }
 
 }  // namespace

@@ -43,21 +43,29 @@ absl::Status CheckDestroy(const UnsafeDestroyRangeRequest& request, const Reques
   return absl::OkStatus();
 }
 
-absl::Status Destroy(const std::string& start, const std::string& end, engine::KvEngine* engine) {
-  const KeySpan span = KeySpan::OfPlain(start, end);
-  const std::string lower = DataKey(span.lower), upper = DataKey(span.upper);
-  RETURN_IF_ERROR(DeleteLocks(lower, upper, engine));
-  // Values last: a record must not outlive its own.
-  for (const engine::Cf cf : {engine::Cf::kWrite, engine::Cf::kDefault}) {
-    const auto iterate = [&](const engine::SummaryFilter* needs_file) {
-      return engine->NewIterator(cf, {.lower = lower,
-                                      .upper = upper,
+absl::StatusOr<std::vector<KeySpan>> FindParts(engine::KvEngine* engine, engine::Cf cf,
+                                               const KeySpan& span, bool has_lookalikes) {
+  const std::shared_ptr<const engine::Snapshot> snapshot = engine->GetSnapshot();
+  const RegionView all(std::make_shared<RegionRange>(), snapshot.get(), snapshot);
+  TxnValueFinder values(&all);
+  const auto iterate = [&](const engine::SummaryFilter* needs_file) {
+    return snapshot->NewIterator(cf, {.lower = DataKey(span.lower),
+                                      .upper = DataKey(span.upper),
                                       .fill_cache = false,
                                       .needs_file = needs_file,
                                       .keys_only = true});
-    };
-    ASSIGN_OR_RETURN(const std::vector<KeySpan> parts, FindTxnSpans(cf, span, iterate));
-    for (const KeySpan& part : parts) {
+  };
+  return FindTxnSpans(cf, span, iterate, has_lookalikes ? &values : nullptr);
+}
+
+absl::Status Destroy(const KeySpan& span, bool has_lookalikes, engine::KvEngine* engine) {
+  using engine::Cf;
+  ASSIGN_OR_RETURN(const auto records, FindParts(engine, Cf::kWrite, span, has_lookalikes));
+  ASSIGN_OR_RETURN(const auto values, FindParts(engine, Cf::kDefault, span, has_lookalikes));
+  RETURN_IF_ERROR(DeleteLocks(DataKey(span.lower), DataKey(span.upper), engine));
+  // Values last: a record must not outlive its own.
+  for (const auto& [cf, parts] : {std::pair(Cf::kWrite, &records), {Cf::kDefault, &values}}) {
+    for (const KeySpan& part : *parts) {
       RETURN_IF_ERROR(engine->DeleteFilesInRange(cf, DataKey(part.lower), DataKey(part.upper)));
     }
   }
@@ -86,7 +94,8 @@ struct DestroyRangeTask : std::enable_shared_from_this<DestroyRangeTask> {
   void Run(engine::KvEngine* engine) {
     if (const RegionError late = changes->CheckInTime(recorded))
       return End(Outcome::kUnchanged, late.message());
-    End(Outcome::kChanged, Message(Destroy(request.start_key(), request.end_key(), engine)));
+    End(Outcome::kChanged, Message(Destroy(KeySpan::OfPlain(request.start_key(), request.end_key()),
+                                           has_lookalikes, engine)));
   }
 
   void End(Outcome outcome, std::string_view error) {
@@ -107,6 +116,7 @@ struct DestroyRangeTask : std::enable_shared_from_this<DestroyRangeTask> {
   rpc::Responder<UnsafeDestroyRangeResponse> responder;
   const RangeChangeLog* const changes;
   RangeChangeLog::Entry recorded;
+  bool has_lookalikes = false;
 };
 
 }  // namespace
@@ -121,6 +131,7 @@ void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::
         const auto task =
             std::make_shared<DestroyRangeTask>(request, std::move(responder), changes);
         if (history->standby_position() != 0) return task->Answer("the cluster is a standby");
+        task->has_lookalikes = gate->HasLookalikes();
         const absl::Status status = CheckDestroy(request, *gate);
         status.ok() ? task->Start(engine, background) : task->Answer(Message(status));
       });

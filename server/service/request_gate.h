@@ -57,6 +57,9 @@ class RequestGate {
   RequestHeader Header(const kvrpcpb::Context& context, RequestTrace* trace = nullptr) const;
 
   ApiVersion storage_version() const { return storage_; }
+  bool HasLookalikes() const {
+    return kinds_.seen != nullptr && kinds_.seen->Has(protocol::kLookalikeKeys);
+  }
 
  private:
   const ClusterId cluster_;

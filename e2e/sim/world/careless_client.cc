@@ -207,7 +207,16 @@ CarelessClient::Script CarelessClient::RepeatStart(uint64_t start_ts) {
                    Prewrite(start_ts, secondary, primary, 3'000)};
   if (random_.OneIn(4)) return script;
   const auto commit_ts = std::make_shared<uint64_t>();
+  StoreRequest overwrite = PrewriteOf(start_ts, first, primary, 3'000);
+  overwrite.mutable_prewrite()->mutable_mutations(0)->set_value("another");
+  const Check is_refused = [=, this](const StoreResponse& response) {
+    if (WasPrewritten(response))
+      violate_("I54",
+               fmt::format("a prewrite of {} succeeds by another transaction's commit", first));
+    return true;
+  };
   script.insert(script.end(), {Fetch(commit_ts), Commit(start_ts, first, commit_ts),
+                               Send(first, std::move(overwrite), is_refused),
                                MixUp(start_ts, first, secondary, commit_ts)});
   return script;
 }

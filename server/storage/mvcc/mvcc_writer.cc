@@ -176,12 +176,16 @@ void MvccWriter::CollectVersion(const TxnKey& key, const Version& version) {
   DeleteVersion(key, version);
 }
 
-void MvccWriter::DeleteSpan(const KeySpan& span) {
+void MvccWriter::DeleteSpan(const KeySpan& span, bool has_lookalikes) {
+  TxnValueFinder values(&reader_->view());
   for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kLock, engine::Cf::kWrite}) {
-    const auto parts = FindTxnSpans(cf, span, [&](const engine::SummaryFilter* needs_file) {
-      return reader_->view().NewIterator(cf, span.lower, span.upper, reader_->options(),
-                                         needs_file);
-    });
+    const auto parts = FindTxnSpans(
+        cf, span,
+        [&](const engine::SummaryFilter* needs_file) {
+          return reader_->view().NewIterator(cf, span.lower, span.upper, reader_->options(),
+                                             needs_file);
+        },
+        has_lookalikes ? &values : nullptr);
     if (!parts.ok()) return reader_->Check(parts.status());
     for (const KeySpan& part : *parts) changes_.command.DeleteRange(cf, part.lower, part.upper);
   }

@@ -75,7 +75,7 @@ class MvccWriter {
   // Deletes garbage, which makes this a command of CommandKind::kGc.
   void CollectVersion(const TxnKey& key, const Version& version);
   // REQUIRES: not empty, and with both bounds.
-  void DeleteSpan(const KeySpan& span);
+  void DeleteSpan(const KeySpan& span, bool has_lookalikes);
 
   size_t byte_size() const { return changes_.command.byte_size(); }
   const WriteCommand& command() const { return changes_.command; }

@@ -30,10 +30,17 @@ class SharedStarts {
   // that of a pessimistic lock is not.
   bool Note(TxnId txn);
   bool Contains(uint64_t start_ts) const;
+  // Two transactions with this start have asked for one key, so either may roll back the other's
+  // lock.  One that keeps to its own keys can do that to nobody.
+  void NoteClash(uint64_t start_ts);
+  bool HasClash(uint64_t start_ts) const { return Find(start_ts) == kClashed; }
 
  private:
-  static constexpr uint64_t kSeveral = 0;
+  static constexpr uint64_t kSeveral = 2, kClashed = 4;       // Hashes are odd.
   using Primaries = absl::flat_hash_map<uint64_t, uint64_t>;  // Their hashes, by start_ts.
+
+  uint64_t Record(uint64_t start_ts, uint64_t hash);
+  uint64_t Find(uint64_t start_ts) const;  // 0 if it is not known.
 
   std::atomic<bool> enabled_{false};
   mutable Mutex mutex_;

@@ -23,19 +23,22 @@ engine::SummaryFilter FilesWithRawKeys(engine::Cf cf) {
 }
 
 absl::StatusOr<std::vector<KeySpan>> FindTxnSpans(engine::Cf cf, const KeySpan& span,
-                                                  NewSpanIterator iterate) {
-  const engine::SummaryFilter needs_file = FilesWithRawKeys(cf);
-  std::unique_ptr<engine::Iterator> it = iterate(&needs_file);
-  for (it->SeekToFirst(); it->Valid() && HasTxnForm(cf, StripDataPrefix(it->key()));) it->Next();
-  RETURN_IF_ERROR(it->status());
-  if (!it->Valid()) return std::vector{span};
-
+                                                  NewSpanIterator iterate, TxnValueFinder* values) {
+  const bool by_form = values == nullptr || cf != engine::Cf::kDefault;
+  if (by_form) {
+    const engine::SummaryFilter needs_file = FilesWithRawKeys(cf);
+    const std::unique_ptr<engine::Iterator> it = iterate(&needs_file);
+    for (it->SeekToFirst(); it->Valid() && HasTxnForm(cf, StripDataPrefix(it->key()));) it->Next();
+    RETURN_IF_ERROR(it->status());
+    if (!it->Valid()) return std::vector{span};
+  }
   std::vector<KeySpan> spans;
   bool in_span = false;
-  it = iterate(nullptr);
+  const std::unique_ptr<engine::Iterator> it = iterate(nullptr);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::string_view key = StripDataPrefix(it->key());
-    const bool continues = std::exchange(in_span, HasTxnForm(cf, key));
+    ASSIGN_OR_RETURN(const bool is_txn, by_form ? HasTxnForm(cf, key) : values->IsTxnValue(key));
+    const bool continues = std::exchange(in_span, is_txn);
     if (!in_span) continue;
     if (!continues) spans.emplace_back().lower = key;
     spans.back().upper.assign(key).push_back('\0');

@@ -11,6 +11,7 @@
 
 #include "lib/engine/engine.h"
 #include "server/storage/mvcc/txn_key.h"
+#include "server/storage/mvcc/txn_values.h"
 
 namespace tikv::server {
 
@@ -28,8 +29,10 @@ using NewSpanIterator =
     absl::FunctionRef<std::unique_ptr<engine::Iterator>(const engine::SummaryFilter*)>;
 
 // The parts of `span` that hold all its keys of that form, and no others.  Without raw keys that is
-// `span` itself, and the files that can be skipped are not read.  Blocks on the disk.
+// `span` itself, and the files that can be skipped are not read.  With `values`, which takes a
+// lookup for each key, raw keys that have the form of a long value's are left out too.  Blocks on
+// the disk.
 absl::StatusOr<std::vector<KeySpan>> FindTxnSpans(engine::Cf cf, const KeySpan& span,
-                                                  NewSpanIterator iterate);
+                                                  NewSpanIterator iterate, TxnValueFinder* values);
 
 }  // namespace tikv::server

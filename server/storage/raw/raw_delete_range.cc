@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/codec/keys.h"
+#include "server/storage/mvcc/txn_values.h"
 #include "server/storage/raw/raw_storage.h"
-#include "server/storage/raw/txn_values.h"
 
 namespace tikv::server {
 

@@ -7,7 +7,7 @@
 #include "lib/base/boundaries.h"
 #include "proto/errorpb.pb.h"
 #include "server/codec/timestamp.h"
-#include "server/storage/raw/txn_values.h"
+#include "server/storage/mvcc/txn_values.h"
 
 namespace tikv::server {
 namespace {

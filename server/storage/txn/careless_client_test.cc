@@ -294,6 +294,31 @@ TEST_F(CarelessClientTest, ARefusedPrewriteCannotRollBackTheLockThatItMet) {
   EXPECT_EQ(Entries(engine::Cf::kLock), 0);
 }
 
+TEST_F(CarelessClientTest, AnotherTransactionWithThatStartStopsNoRollback) {
+  Prewrite(10, "b1", "b1");
+  Check(10, "a1");
+  Check(10, "b1");
+  Prewrite(10, "b2", "b1");
+  ASSERT_TRUE(storage_.known().shared_starts.Contains(10));
+  for (const char* key : {"b1", "b2"}) Rollback(10, key);
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+}
+
+TEST_F(CarelessClientTest, AnothersCommitIsNotTakenForAnEarlierAttempt) {
+  for (const std::string& value : {std::string("v"), std::string(300, 'v')}) {
+    const std::string key = "k" + std::to_string(value.size());
+    Write(11, key, value);
+    EXPECT_EQ(Call<PrewriteResponse>(Puts(10, {key}, value)).errors_size(), 0);
+    for (const PrewriteRequest& other :
+         {Puts(10, {key}, value + "2"), Puts(10, {key}, ""), Puts(10, {"b", key}, value)}) {
+      const auto response = Call<PrewriteResponse>(OnePc(other));
+      ASSERT_EQ(response.errors_size(), 1);
+      EXPECT_TRUE(response.errors(0).has_conflict());
+    }
+    EXPECT_EQ(Get(20, key), value);
+  }
+}
+
 TEST_F(CarelessClientTest, APessimisticTransactionMayChangeItsPrimary) {
   Call<PessimisticLockResponse>(LockOf(10, "old"));
   CheckTxnStatusRequest status = StatusOf(10, "old");

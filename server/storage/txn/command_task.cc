@@ -203,6 +203,7 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
               .span = span,
               .unfinished = unfinished_};
   if (plan_.access != Access::kRead) DescribeTime(&scope);
+  scope.has_lookalikes = plan_.range && plan_.access != Access::kRead && deps_.has_lookalikes();
   Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
   outcome.error = reader.TakeFailure();
   outcome.changes.command.expected_term = view.term();

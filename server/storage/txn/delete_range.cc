@@ -15,7 +15,7 @@ Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,
     scope->reader.Fail(
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
   } else if (!request.notify_only()) {
-    scope->writer.DeleteSpan(span);
+    scope->writer.DeleteSpan(span, scope->has_lookalikes);
   }
   return {};
 }

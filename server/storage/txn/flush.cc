@@ -109,8 +109,7 @@ class Flusher {
     // Also if a store of format version 1 has rewritten the lock and dropped its generation.
     if (own.generation == 0) return Abort("LockTypeNotMatch", key, start_ts_);
     if (own.primary != request_.primary_key()) {
-      scope_->known.shared_starts.Note(own.txn());
-      scope_->known.shared_starts.Note(TxnId::Of(start_ts_, request_.primary_key()));
+      scope_->known.shared_starts.NoteClash(start_ts_);
       return StartTsInUse(key, start_ts_);
     }
     if (own.generation > request_.generation()) PROBE("txn: a flush arrives after a later one");

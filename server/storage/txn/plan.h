@@ -130,8 +130,9 @@ struct Scope {
   uint64_t max_ts = 0;     // A commit_ts that it picks must lie above.
   // One of its keys may have been read above max_ts, so it must not pick a commit_ts.
   bool overtaken = false;
-  bool asked_pd = false;      // Since it took its latches, with or without success.
-  bool stores_floors = true;  // The cluster format has LockRecord::commit_floor.
+  bool asked_pd = false;        // Since it took its latches, with or without success.
+  bool stores_floors = true;    // The cluster format has LockRecord::commit_floor.
+  bool has_lookalikes = false;  // See protocol::kLookalikeKeys.
   // While a command leaves this set, its changes are written, and it runs on the same keys again
   // and finds it here.
   std::optional<Unfinished> unfinished;

@@ -79,6 +79,7 @@ struct Target {
   TxnHistory history;              // Empty under an own lock, which was given with regard to it.
 
   bool locks() const { return mutation.op() != kvrpcpb::CheckNotExists; }
+  bool committed() const { return history.commit_ts != 0; }
   bool prewritten() const { return lock && !lock->pessimistic(); }
 };
 
@@ -89,12 +90,19 @@ class Prewriter {
 
   Refusal Run() {
     // Before any error: an acknowledgement that was lost must not turn into a failure.
-    if (const uint64_t committed = Load(); committed != 0) return Answer(committed);
+    Load();
+    const auto committed = std::ranges::find_if(targets_, &Target::committed);
+    if (committed != targets_.end()) {
+      const auto done = [this](const Target& target) { return IsDone(target); };
+      if (std::ranges::all_of(targets_, done)) return Answer(committed->history.commit_ts);
+      return WriteConflict(kvrpcpb::WriteConflict::Optimistic, committed->key, start_ts_,
+                           request_.primary_lock(),
+                           {{.start_ts = start_ts_}, committed->history.commit_ts});
+    }
     for (const Target& target : targets_) {
       const bool same_start = target.prewritten() && target.lock->start_ts == start_ts_;
       if (same_start && target.lock->primary != request_.primary_lock()) {
-        scope_->known.shared_starts.Note(target.lock->txn());
-        scope_->known.shared_starts.Note(TxnId::Of(start_ts_, request_.primary_lock()));
+        scope_->known.shared_starts.NoteClash(start_ts_);
         return StartTsInUse(target.key, start_ts_);
       }
     }
@@ -108,8 +116,7 @@ class Prewriter {
   }
 
  private:
-  // The commit_ts, if the transaction has one already.
-  uint64_t Load() {
+  void Load() {
     targets_.reserve(scope_->keys.size());
     for (int i = 0; i < request_.mutations_size(); ++i) {
       const TxnKey& key = scope_->keys[i];
@@ -119,9 +126,24 @@ class Prewriter {
       Target& target = targets_.back();
       if (target.lock && target.lock->HeldBy(start_ts_) != nullptr) continue;
       target.history = scope_->reader.History(key, start_ts_);
-      if (target.history.commit_ts != 0) return target.history.commit_ts;
     }
-    return 0;
+  }
+
+  // Whether the key looks as if this request had been carried out and committed.  A commit record
+  // names no primary, so only its contents tell it from that of another transaction with this
+  // start.
+  bool IsDone(const Target& target) const {
+    const std::optional<RecordType> type = LockTypeOf(target.mutation.op());
+    if (!target.committed()) {
+      const bool own_lock = target.prewritten() && target.lock->HeldBy(start_ts_) != nullptr &&
+                            target.lock->primary == request_.primary_lock();
+      return own_lock || !type || !ChangesValue(*type);
+    }
+    const std::optional<WriteRecord> record =
+        scope_->reader.WriteAt(target.key, target.history.commit_ts);
+    if (!record || record->type != type) return false;
+    return type != RecordType::kPut ||
+           scope_->reader.Value(target.key, *record) == target.mutation.value();
   }
 
   // The key's lock; of a shared lock that the transaction holds, only its own part.

@@ -26,10 +26,10 @@ Plan PlanOf(const kvrpcpb::BatchRollbackRequest& request) {
 Refusal Execute(const kvrpcpb::BatchRollbackRequest& request, Scope* scope,
                 kvrpcpb::BatchRollbackResponse*) {
   const uint64_t start_ts = request.start_version();
-  const bool shared = scope->known.shared_starts.Contains(start_ts);
+  const bool clashed = scope->known.shared_starts.HasClash(start_ts);
   const uint64_t primary = PrimaryHashIn(request);
   for (const TxnKey& key : scope->keys) {
-    const auto lock = shared ? scope->reader.LockOf(key, start_ts) : std::nullopt;
+    const auto lock = clashed ? scope->reader.LockOf(key, start_ts) : std::nullopt;
     if (lock && !lock->pessimistic() && lock->txn().primary_hash != primary) {
       if (primary == 0) return StartTsInUse(key, start_ts);
       continue;

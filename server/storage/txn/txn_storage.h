@@ -32,6 +32,7 @@ struct TxnDependencies {
   SafePointSource safe_points;  // Null: no garbage is ever collected.
   // Up to which timestamp a replica on this store can serve reads by itself.
   std::function<uint64_t(RegionId, PeerId)> closed_ts = [](RegionId, PeerId) { return 0; };
+  std::function<bool()> has_lookalikes = [] { return false; };  // See protocol::kLookalikeKeys.
 };
 
 // May change at any time.

@@ -1,4 +1,4 @@
-#include "server/storage/raw/txn_values.h"
+#include "server/storage/mvcc/txn_values.h"
 
 #include <optional>
 #include <string>
