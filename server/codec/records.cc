@@ -230,6 +230,7 @@ std::string WriteRecord::Encode() const {
     PutVarint(&out, last_change->distance);
   }
   PutSource(&out, 'S', txn_source);
+  if (secondary) out.push_back('N');
   return out;
 }
 
@@ -240,7 +241,8 @@ std::optional<WriteRecord> WriteRecord::Decode(std::string_view bytes) {
                     .short_value = in.ShortValue(),
                     .overlapped_rollback = in.Tag('R'),
                     .last_change = in.LastChangeHint(),
-                    .txn_source = in.Tag('S') ? in.Varint() : 0};
+                    .txn_source = in.Tag('S') ? in.Varint() : 0,
+                    .secondary = in.Tag('N')};
   if (!in.ok()) return std::nullopt;
   return write;
 }

@@ -16,8 +16,9 @@
 //                'g' generation (8 bytes, big endian)
 //                's' in a lock, 'S' in a write record: txn_source (varint)
 //                'm' commit_floor (8 bytes, big endian), last in a lock
+//                'N' the key was not its transaction's primary, last in a write record
 // An unknown tag ends a record, so that later versions can add some.  Shared locks and generations
-// belong to format version 2, and commit floors to version 9 (docs/reference/releases.md).
+// belong to format version 2, and 'm' and 'N' to version 9 (docs/reference/releases.md).
 #pragma once
 
 #include <cstdint>
@@ -120,6 +121,7 @@ struct WriteRecord {
   // Only on type kLock.  A rollback has none, because a commit may still land below it.
   std::optional<LastChange> last_change;
   uint64_t txn_source = 0;  // As in its lock.
+  bool secondary = false;   // Its lock named another primary.  False if that is not known.
 
   // A later rollback on the key replaces this one, unless it is protected.
   static WriteRecord Rollback(uint64_t start_ts, bool is_protected);

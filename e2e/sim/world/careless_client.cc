@@ -225,8 +225,24 @@ CarelessClient::Script CarelessClient::RepeatStart(uint64_t start_ts) {
 CarelessClient::Script CarelessClient::ChangePrimary(uint64_t start_ts) {
   const std::string a = NewKey(), b = NewKey();
   const uint64_t ttl_ms = DrawTtl();
-  return {Prewrite(start_ts, a, a, ttl_ms), Prewrite(start_ts, b, a, ttl_ms),
-          Prewrite(start_ts, NewKey(), b, 1'000), Prewrite(start_ts, b, b, 1'000)};
+  Script script = {Prewrite(start_ts, a, a, ttl_ms), Prewrite(start_ts, b, a, ttl_ms),
+                   Prewrite(start_ts, NewKey(), b, 1'000)};
+  if (random_.OneIn(2)) {
+    script.push_back(Prewrite(start_ts, b, b, 1'000));
+    return script;
+  }
+  const auto commit_ts = std::make_shared<uint64_t>();
+  StoreRequest status = StatusRequestOf(start_ts, b);
+  status.mutable_checktxnstatus()->set_verify_is_primary(true);
+  const Check is_undecided = [=, this](const StoreResponse& response) {
+    if (response.checktxnstatus().commit_version() != 0)
+      violate_("I54", fmt::format("the commit of the secondary {} decides another transaction", b));
+    return true;
+  };
+  script.insert(script.end(),
+                {Fetch(commit_ts), Commit(start_ts, a, commit_ts), Commit(start_ts, b, commit_ts),
+                 Send(b, std::move(status), is_undecided)});
+  return script;
 }
 
 // An observer pushes it, as PD's patrol does, after it has taken its commit timestamp.

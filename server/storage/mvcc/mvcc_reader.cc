@@ -145,6 +145,7 @@ TxnHistory MvccReader::History(const TxnKey& key, uint64_t start_ts) {
       history.rolled_back = version.type == RecordType::kRollback || version.overlapped_rollback;
     } else if (version.start_ts == start_ts) {
       history.commit_ts = version.commit_ts;
+      history.secondary = version.secondary;
     }
     return version.commit_ts > start_ts && !history.ended();
   });

@@ -23,6 +23,7 @@ struct Version : WriteRecord {
 // What a key's versions say of one transaction.
 struct TxnHistory {
   uint64_t commit_ts = 0;  // 0: not committed.
+  bool secondary = false;  // As in the commit's record.
   bool rolled_back = false;
   std::optional<Version> newest;  // Of any transaction and type.
 

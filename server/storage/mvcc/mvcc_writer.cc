@@ -161,6 +161,7 @@ void MvccWriter::PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t 
   const bool overlaps = there && there->type == RecordType::kRollback;
   WriteRecord write{lock.type, lock.start_ts, lock.short_value, overlaps};
   write.txn_source = lock.txn_source;
+  write.secondary = lock.primary != key.plain;
   // The lock has kept other writers out, and later ones commit above: the hint stays true.
   if (lock.type == RecordType::kLock) write.last_change = reader_->LastChangeBelow(key, commit_ts);
   Put(engine::Cf::kWrite, key.At(commit_ts), write.Encode());

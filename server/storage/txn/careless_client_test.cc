@@ -368,6 +368,23 @@ TEST_F(CarelessClientTest, ASweepTellsTwoTransactionsWithOneStartApart) {
   }
 }
 
+TEST_F(CarelessClientTest, ASecondarysCommitDecidesNoOtherTransaction) {
+  for (const char* key : {"a", "k"}) Prewrite(10, key, "a");
+  for (const char* key : {"a", "k"}) ASSERT_FALSE(Commit(10, 11, key).has_error());
+  EXPECT_EQ(Check(10, "a").commit_version(), 11u);
+  EXPECT_TRUE(Check(10, "k").error().has_primary_mismatch());
+  EXPECT_EQ(Check(10, "k").commit_version(), 0u);
+  const auto as_primary = Call<PrewriteResponse>(Puts(10, {"k"}, Get(20, "k")));
+  EXPECT_EQ(as_primary.errors_size(), 1) << "even with the same value";
+
+  CheckTxnStatusRequest of_stale_lock;
+  of_stale_lock.set_lock_ts(10);
+  of_stale_lock.set_primary_key("k");
+  of_stale_lock.set_verify_is_primary(true);
+  of_stale_lock.set_resolving_pessimistic_lock(true);
+  EXPECT_EQ(Call<CheckTxnStatusResponse>(of_stale_lock).commit_version(), 11u);
+}
+
 TEST_F(CarelessClientTest, LaterCallsJoinARunningSweep) {
   PrewriteMany(10, "a");
   engine_.hold_writes = true;

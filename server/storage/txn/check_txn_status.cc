@@ -20,6 +20,14 @@ Refusal CheckUnlocked(const CheckTxnStatusRequest& request, Scope* scope,
                       CheckTxnStatusResponse* response) {
   const TxnKey& key = scope->keys[0];
   const TxnHistory history = scope->reader.History(key, request.lock_ts());
+  // The caller's lock belongs to another transaction with this start, which can never commit here.
+  if (history.secondary && request.verify_is_primary() && !request.resolving_pessimistic_lock()) {
+    KeyError error;
+    kvrpcpb::LockInfo* lock = error.mutable_primary_mismatch()->mutable_lock_info();
+    lock->set_key(request.primary_key());
+    lock->set_lock_version(request.lock_ts());
+    return error;
+  }
   response->set_commit_version(history.commit_ts);
   if (history.ended()) return {};
   if (!request.rollback_if_not_exist()) return TxnNotFound(key, request.lock_ts());

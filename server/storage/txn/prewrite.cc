@@ -142,6 +142,7 @@ class Prewriter {
     const std::optional<WriteRecord> record =
         scope_->reader.WriteAt(target.key, target.history.commit_ts);
     if (!record || record->type != type) return false;
+    if (record->secondary && target.key.plain == request_.primary_lock()) return false;
     return type != RecordType::kPut ||
            scope_->reader.Value(target.key, *record) == target.mutation.value();
   }
