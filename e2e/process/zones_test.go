@@ -114,7 +114,7 @@ func TestZonesKeepTrafficBetweenThemSmall(t *testing.T) {
 	const (
 		input     = `tikv_server_raft_compression_bytes_total{type="input"}`
 		output    = `tikv_server_raft_compression_bytes_total{type="output"}`
-		snapshots = `tikv_snapshot_limit_transport_bytes{type="send"}`
+		snapshots = `tikv_snapshot_limit_generate_bytes{type="kv"}`
 	)
 	z.place("all", "", "leader:a")
 	z.awaitZones("k", "a//")

@@ -35,6 +35,7 @@ inline constexpr int kAccessControlFormat = 8;
 inline constexpr int kKeyKindsFormat = 9;
 inline constexpr int kGrantOptionsFormat = 9;
 inline constexpr int kLockCareFormat = 9;
+inline constexpr int kSnapshotCompressionFormat = 9;
 
 // PD's record of the format, in decimal, below "/pd/<cluster id>/".
 inline constexpr char kClusterFormatRecord[] = "raft/cluster_format";

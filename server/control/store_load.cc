@@ -41,14 +41,19 @@ void StoreLoad::Report(const RaftStoreStats& regions, const ReadFlow& reads,
   queries->set_rollback(served({Method::kBatchRollback}));
 }
 
+static void Announce(const char* name, uint64_t value, pdpb::StoreStats* stats) {
+  pdpb::RecordPair* pair = stats->add_op_latencies();
+  pair->set_key(name);
+  pair->set_value(value);
+}
+
 void ReportSplitLimits(const RaftStoreConfig& config, pdpb::StoreStats* stats) {
-  const auto add = [stats](const char* name, uint64_t value) {
-    pdpb::RecordPair* pair = stats->add_op_latencies();
-    pair->set_key(name);
-    pair->set_value(value);
-  };
-  add("region-max-size", config.region_max_bytes);
-  add("region-max-keys", config.region_max_keys);
+  Announce("region-max-size", config.region_max_bytes, stats);
+  Announce("region-max-keys", config.region_max_keys, stats);
+}
+
+void ReportSnapshotRate(uint64_t bytes_per_second, pdpb::StoreStats* stats) {
+  Announce("snapshot-rate", bytes_per_second, stats);
 }
 
 }  // namespace tikv::server

@@ -26,5 +26,7 @@ class StoreLoad {
 // PD merges no regions that this store would split again.  The protocol has no field for the
 // limits, so they travel as named numbers.
 void ReportSplitLimits(const RaftStoreConfig& config, pdpb::StoreStats* stats);
+// Likewise.  PD starts copies from and to this store at that rate.
+void ReportSnapshotRate(uint64_t bytes_per_second, pdpb::StoreStats* stats);
 
 }  // namespace tikv::server

@@ -23,6 +23,9 @@ class ServiceMetrics : public CallObserver {
   uint64_t Served(Method method) const {
     return methods_[static_cast<size_t>(method)].commands->value();
   }
+  metrics::Histogram::Snapshot Durations(Method method) const {
+    return methods_[static_cast<size_t>(method)].duration->Read();
+  }
 
  private:
   struct Handles {

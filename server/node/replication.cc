@@ -192,6 +192,25 @@ void Replication::StartDamageRepair() {
 void Replication::StartReporting(const ReadFlow* reads) {
   reads_ = reads;
   reporter->Start();
+  threads.pd.Post([this] { ThrottleSnapshots(0); });
+}
+
+// It goes by requests whose work is about the same each time, and that wait for no lock.
+void Replication::ThrottleSnapshots(uint64_t ended_before) {
+  SnapshotThrottle::Totals totals;
+  for (const Method method :
+       {Method::kRawGet, Method::kRawPut, Method::kGet, Method::kPrewrite, Method::kCommit}) {
+    const metrics::Histogram::Snapshot durations = process.service_metrics.Durations(method);
+    totals.requests += durations.count;
+    totals.seconds += durations.sum;
+  }
+  const RaftStoreStats& stats = regions->stats();
+  const uint64_t ended = stats.snapshots_ended;
+  const double share = throttle_.share();
+  throttle_.OnRound(
+      totals, ended != ended_before || stats.sending_snapshots + stats.receiving_snapshots > 0);
+  if (throttle_.share() != share) regions->SetSnapshotShare(throttle_.share());
+  threads.pd.PostAfter(std::chrono::seconds(1), [this, ended] { ThrottleSnapshots(ended); });
 }
 
 // From 80 on, client-go avoids a store and PD sends it no leaders.  At 100, PD's evict-slow-store
@@ -209,6 +228,7 @@ void Replication::AddLoad(pdpb::StoreStats* stats) {
   load_.Report(regions->stats(), *reads_, process.service_metrics, process.admission, stats);
   stats->set_slow_score(static_cast<uint64_t>(SlowScore()));
   ReportSplitLimits(RaftStoreConfigOf(*process.live_config.Get(), process.memory_limit), stats);
+  ReportSnapshotRate(regions->snapshot_rate(), stats);
   ReportDisks(engines.disks->Measure(), stats);
 }
 

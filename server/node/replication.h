@@ -16,6 +16,7 @@
 #include "server/disk/space_reclaimer.h"
 #include "server/disk/ttl_checker.h"
 #include "server/load/load_monitor.h"
+#include "server/load/snapshot_throttle.h"
 #include "server/node/engines.h"
 #include "server/pdclient/pd_client_grpc.h"
 
@@ -62,12 +63,14 @@ struct Replication {
   void StartLoadMonitor();
   void StartDamageRepair();
   // On the PD strand.
+  void ThrottleSnapshots(uint64_t ended_before);
   void AddLoad(pdpb::StoreStats* stats);
   void OnRemoved();
   void LeaveCluster(const absl::Status& why);
 
   const ReadFlow* reads_ = nullptr;
   StoreLoad load_;
+  SnapshotThrottle throttle_;
   std::atomic<bool> removed_{false};
   absl::Status why_removed_;  // Written once, before `removed_`.
 };

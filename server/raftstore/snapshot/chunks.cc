@@ -1,6 +1,7 @@
 #include "server/raftstore/snapshot/chunks.h"
 
 #define XXH_INLINE_ALL
+#include <lz4.h>
 #include <xxhash.h>
 
 #include <optional>
@@ -13,7 +14,19 @@ namespace tikv::server {
 namespace {
 
 constexpr size_t kHeadBytes = 8 + 1;
-constexpr uint8_t kLastFamily = 0xFF;
+constexpr uint8_t kLastFamily = 0xFF, kCompressed = 0xFE;
+constexpr size_t kMaxCompressible = 16 << 20;
+
+// The inner chunk's length, and in `chunk` its LZ4 block; nullopt for any other chunk.
+std::optional<size_t> Unwrap(std::string_view* chunk) {
+  if (chunk->size() < kHeadBytes || static_cast<uint8_t>((*chunk)[8]) != kCompressed)
+    return std::nullopt;
+  std::string_view rest = chunk->substr(kHeadBytes);
+  const std::optional<uint64_t> length = GetVarint(&rest);
+  if (!length || *length > kMaxCompressible || rest.size() > *length) return std::nullopt;
+  *chunk = rest;
+  return length;
+}
 
 // Fills in the checksum of a chunk that was built behind eight bytes of room.
 void Seal(std::string* chunk) {
@@ -75,6 +88,25 @@ std::string SnapshotReader::LastChunk() const {
   return chunk;
 }
 
+void CompressChunk(std::string* chunk) {
+  if (chunk->size() < 256 || chunk->size() > kMaxCompressible) return;
+  std::string out = chunk->substr(0, 8);
+  out.push_back(static_cast<char>(kCompressed));
+  PutVarint(&out, chunk->size());
+  const size_t head = out.size();
+  out.resize(chunk->size() - chunk->size() / 8);
+  const int size = LZ4_compress_default(chunk->data(), &out[head], static_cast<int>(chunk->size()),
+                                        static_cast<int>(out.size() - head));
+  if (size <= 0) return;
+  out.resize(head + static_cast<size_t>(size));
+  *chunk = std::move(out);
+}
+
+size_t PlainChunkSize(std::string_view chunk) {
+  const size_t size = chunk.size();
+  return Unwrap(&chunk).value_or(size);
+}
+
 SnapshotBuilder::SnapshotBuilder(engine::KvEngine* engine, FileSystem* fs, std::string dir,
                                  std::string_view start, std::string_view end)
     : engine_(engine),
@@ -85,6 +117,19 @@ SnapshotBuilder::SnapshotBuilder(engine::KvEngine* engine, FileSystem* fs, std::
 SnapshotBuilder::~SnapshotBuilder() = default;
 
 absl::Status SnapshotBuilder::Add(std::string_view chunk) {
+  std::string_view block = chunk;
+  const std::optional<size_t> length = Unwrap(&block);
+  if (!length) return AddPlain(chunk);
+  std::string plain(*length, '\0');
+  const int size = LZ4_decompress_safe(block.data(), plain.data(), static_cast<int>(block.size()),
+                                       static_cast<int>(plain.size()));
+  if (size != static_cast<int>(plain.size()) || !plain.starts_with(chunk.substr(0, 8))) {
+    return InvalidArgument("snapshot chunk {} cannot be decompressed", chunks_);
+  }
+  return AddPlain(plain);
+}
+
+absl::Status SnapshotBuilder::AddPlain(std::string_view chunk) {
   if (complete_) return InvalidArgument("snapshot chunk after the last one");
   if (chunk.size() < kHeadBytes) return InvalidArgument("snapshot chunk is truncated");
   if (GetLittle64(chunk) != XXH3_64bits(chunk.data() + 8, chunk.size() - 8)) {

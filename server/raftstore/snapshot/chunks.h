@@ -6,6 +6,8 @@
 //   data:    any number of { varint key length, data key, varint value length, value }, ascending
 //            within the family, families ascending
 //   last:    varint number of keys, varint number of chunks before this one
+// From cluster format 9 on, a chunk may travel inside another:
+//   8 bytes  the checksum of the inner chunk, 1 byte 0xFE, varint its length, its LZ4 block
 #pragma once
 
 #include <absl/status/status.h>
@@ -47,6 +49,11 @@ class SnapshotReader {
   bool done_ = false;
 };
 
+// Leaves it as it is unless that saves at least an eighth.
+void CompressChunk(std::string* chunk);
+// Its size once it is decompressed, as far as it can be believed.
+size_t PlainChunkSize(std::string_view chunk);
+
 // Writes received chunks to sorted files in a folder of its own.  One thread.  Whatever does not
 // fit (checksum, order, range, family, counts) is InvalidArgument, and the folder goes.
 class SnapshotBuilder {
@@ -60,6 +67,7 @@ class SnapshotBuilder {
   absl::StatusOr<std::shared_ptr<SnapshotFiles>> Finish();
 
  private:
+  absl::Status AddPlain(std::string_view chunk);
   absl::Status AddPairs(engine::Cf cf, std::string_view pairs);
   absl::Status AddLast(std::string_view counts);
   absl::Status AddPair(engine::Cf cf, std::string_view key, std::string_view value);

@@ -86,5 +86,22 @@ TEST_F(ChunksTest, RefusesDamage) {
   EXPECT_FALSE(fs_.Exists(JoinPath(dir_, "s")));
 }
 
+TEST_F(ChunksTest, CompressedChunksArriveWholeOrNotAtAll) {
+  size_t plain = 0, sent = 0;
+  SnapshotBuilder builder = Builder();
+  for (std::string chunk : Chunks()) {
+    const size_t size = chunk.size();
+    CompressChunk(&chunk);
+    EXPECT_EQ(PlainChunkSize(chunk), size);
+    plain += size;
+    sent += chunk.size();
+    EXPECT_FALSE(builder.Add(chunk.substr(0, chunk.size() - 1)).ok());
+    EXPECT_FALSE(builder.Add(chunk.substr(0, chunk.size() - 1) + "?").ok());
+    ASSERT_TRUE(builder.Add(chunk).ok());
+  }
+  EXPECT_LT(sent, plain / 3);
+  EXPECT_EQ(builder.Finish().value()->keys, 150U);
+}
+
 }  // namespace
 }  // namespace tikv::server

@@ -66,6 +66,7 @@ struct RaftStoreStats {
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> bytes_written{0};  // By requests that this store proposed; so keys.
   std::atomic<uint64_t> keys_written{0};
+  std::atomic<uint64_t> snapshots_ended{0};    // Sent or received.
   std::atomic<uint64_t> sending_snapshots{0};  // These three: at the moment.
   std::atomic<uint64_t> receiving_snapshots{0};
   std::atomic<uint64_t> applying_snapshots{0};

@@ -91,15 +91,15 @@ absl::StatusOr<Duration> RaftStore::RecordVoteDelay() {
 
 void RaftStore::Reconfigure(const RaftStoreConfig& config) {
   for (const auto& runner : services_->runners) runner->Reconfigure(config);
-  options_.snapshot_threads.front()->Post([this, config] {
-    services_->snapshot_sender.SetLimits(config.max_sending_snapshots,
-                                         config.snapshot_bytes_per_second);
-    services_->snapshot_receiver->SetRate(config.snapshot_bytes_per_second);
-  });
-  services_->snapshot_receiver->SetLimit(config.max_receiving_snapshots);
+  services_->ConfigureSnapshots(config);
 }
 
+void RaftStore::SetSnapshotShare(double share) { services_->SetSnapshotShare(share); }
+
+uint64_t RaftStore::snapshot_rate() const { return services_->snapshot_rate(); }
+
 void RaftStore::EnableFeatures(int format) {
+  services_->snapshot_sender.AllowCompression(format >= kSnapshotCompressionFormat);
   services_->PostToAll([format](Shard& shard) {
     if (format >= kHibernationFormat) shard.AllowHibernation();
     if (format >= kSnapshotDelegationFormat) shard.AllowSnapshotDelegation();

@@ -38,6 +38,10 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void SetCommitRule(const CommitRule& rule);
   // Takes over what config.h marks as changeable.
   void Reconfigure(const RaftStoreConfig& config);
+  // Lets snapshots use this part of their configured rate.  REQUIRES: 0 < share <= 1.
+  void SetSnapshotShare(double share);
+  // What that comes to, in bytes a second; 0: no limit.
+  uint64_t snapshot_rate() const;
   // Turns on, for good, what this cluster format allows.
   void EnableFeatures(int format);
   // As the disk's watcher sees it, whenever it changes.

@@ -1,5 +1,6 @@
 #include "server/raftstore/store/store_services.h"
 
+#include <cmath>
 #include <functional>
 
 #include "lib/base/check.h"
@@ -54,15 +55,40 @@ void StoreServices::PostToAll(const std::function<void(Shard&)>& work) const {
     runner->Post([shard = &runner->shard(), work] { work(*shard); });
 }
 
-void StoreServices::OnSnapshotSent(RegionId region, PeerId to, bool success, Duration took,
-                                   uint64_t bytes) {
+void StoreServices::ConfigureSnapshots(const RaftStoreConfig& config) {
+  snapshot_receiver->SetLimit(config.max_receiving_snapshots);
+  options.snapshot_threads.front()->Post([this, config] {
+    max_sending_ = config.max_sending_snapshots;
+    configured_rate_ = config.snapshot_bytes_per_second;
+    ApplySnapshotLimits();
+  });
+}
+
+void StoreServices::SetSnapshotShare(double share) {
+  options.snapshot_threads.front()->Post([this, share] {
+    snapshot_share_ = share;
+    ApplySnapshotLimits();
+  });
+}
+
+void StoreServices::ApplySnapshotLimits() {
+  snapshot_rate_ =
+      static_cast<uint64_t>(std::ceil(snapshot_share_ * static_cast<double>(configured_rate_)));
+  snapshot_sender.SetLimits(max_sending_, snapshot_rate_);
+  snapshot_receiver->SetRate(snapshot_rate_);
+}
+
+void StoreServices::OnSnapshotSent(RegionId region, PeerId to,
+                                   const SnapshotSender::Outcome& outcome) {
+  const bool success = outcome.success;
   CHECK_GT(stats.sending_snapshots.load(), 0U) << "a snapshot was reported twice";
   --stats.sending_snapshots;
+  ++stats.snapshots_ended;
   metrics.CountSnapshot("generate", success ? "success" : "fail");
-  metrics.snapshot_read.Add(bytes);
-  metrics.snapshot_sent.Add(bytes);
+  metrics.snapshot_read.Add(outcome.read_bytes);
+  metrics.snapshot_sent.Add(outcome.sent_bytes);
   if (success) {
-    metrics.snapshot_send.Observe(took);
+    metrics.snapshot_send.Observe(outcome.took);
   } else {
     metrics.CountSnapshotTask("send_dropped");
   }
@@ -73,6 +99,7 @@ void StoreServices::OnSnapshotSent(RegionId region, PeerId to, bool success, Dur
 
 void StoreServices::OnSnapshotReceived(raft_serverpb::RaftMessage message,
                                        std::shared_ptr<SnapshotFiles> files) {
+  ++stats.snapshots_ended;
   metrics.CountSnapshotTask("recv");
   metrics.snapshot_received.Add(files->bytes);
   ShardRunner& runner = RunnerOf(RegionId(message.region_id()));

@@ -35,6 +35,9 @@ class StoreServices {
   void ReportRegions(std::vector<pdpb::RegionHeartbeatRequest> heartbeats);
   void ReportSplit(std::vector<metapb::Region> parts);
   bool InSameZone(StoreId a, StoreId b) { return addresses.InSameZone(a, b, options.clock->Now()); }
+  void ConfigureSnapshots(const RaftStoreConfig& config);
+  void SetSnapshotShare(double share);
+  uint64_t snapshot_rate() const { return snapshot_rate_.load(std::memory_order_relaxed); }
   void CountUnreachable(StoreId store);
   // With each tick of the first shard.
   void WatchHealth();
@@ -65,12 +68,18 @@ class StoreServices {
   // The strand of the addresses and the reporter.
   Executor& first_shard() const { return *options.shards.front(); }
   std::unique_ptr<Compressor> NewCompressor();
-  void OnSnapshotSent(RegionId region, PeerId to, bool success, Duration took, uint64_t bytes);
+  void ApplySnapshotLimits();
+  void OnSnapshotSent(RegionId region, PeerId to, const SnapshotSender::Outcome& outcome);
   void OnSnapshotReceived(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files);
   void MayTakeSnapshot(raft_serverpb::RaftMessage message, Callback<bool> answer) const;
   void SendSplit(const std::vector<metapb::Region>& parts);
 
   RegionReporter reporter_;
+  // These three are for the first snapshot thread.
+  size_t max_sending_ = options.config.max_sending_snapshots;
+  uint64_t configured_rate_ = options.config.snapshot_bytes_per_second;
+  double snapshot_share_ = 1;
+  std::atomic<uint64_t> snapshot_rate_{configured_rate_};
   MonotonicTime pd_seen_;
   std::optional<Dependency> logged_slow_;
   std::atomic<bool> failed_{false};

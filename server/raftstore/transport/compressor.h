@@ -18,6 +18,7 @@ class Compressor {
 
   // For every stream that may carry a compressed message.
   static void Announce(rpc::CallOptions* options);
+  bool Covers(StoreId to) const { return !is_near_(to); }
   // `framed`: as OutgoingStream::Queue takes it.
   void MaybeCompress(StoreId to, std::string* framed) const;
 

@@ -43,8 +43,8 @@ TEST(SnapshotSender, AsManyWaitAsAreUnderWayAndMoreFailAtOnce) {
   std::vector<uint64_t> failed;
   SnapshotSender sender(
       &streams, &addresses, {&strand}, &clock, config,
-      [&](RegionId region, PeerId, bool success, Duration, uint64_t) {
-        EXPECT_FALSE(success);
+      [&](RegionId region, PeerId, const SnapshotSender::Outcome& outcome) {
+        EXPECT_FALSE(outcome.success);
         failed.push_back(region.value);
       },
       log::Logger());

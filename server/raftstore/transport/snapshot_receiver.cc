@@ -122,7 +122,7 @@ SnapshotReceiver::Session::~Session() {
 
 void SnapshotReceiver::Session::Add(std::string chunk) {
   if (failed_) return;
-  received_bytes_ += chunk.size();
+  received_bytes_ += PlainChunkSize(chunk);
   if (queued_bytes_.fetch_add(chunk.size()) + chunk.size() > kHighWater) stream_.Pause();
   disk()->Post([self = shared_from_this(), chunk = std::move(chunk)]() mutable {
     self->queue_.push_back(std::move(chunk));
@@ -132,7 +132,7 @@ void SnapshotReceiver::Session::Add(std::string chunk) {
 
 void SnapshotReceiver::Session::ScheduleWrite() {
   if (failed_) return owner_->StopWriting(serial_);
-  const Duration wait = owner_->TakeTurn(serial_, queue_.front().size());
+  const Duration wait = owner_->TakeTurn(serial_, PlainChunkSize(queue_.front()));
   disk()->PostAfter(wait, [self = shared_from_this(), wait] { self->WriteFirst(wait); });
 }
 

@@ -8,7 +8,8 @@ namespace {
 
 constexpr std::string_view kSnapshotPath = "/tikvpb.Tikv/Snapshot";
 constexpr size_t kInFlight = size_t{1} << 20;
-constexpr std::chrono::milliseconds kTimeout{600'000};
+// In multiples of the receiver's.  Megabytes wait in buffers, where their progress does not show.
+constexpr int kPatience = 20;
 
 }  // namespace
 
@@ -20,19 +21,19 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
       : owner_(owner), message_(std::move(message)), data_(std::move(data)) {}
 
   RegionId region() const { return RegionId(message_.region_id()); }
-  MonotonicTime begun() const { return begun_; }
-  uint64_t sent_bytes() const { return sent_bytes_; }
+  Outcome outcome(bool success) const {
+    return {success, owner_->clock_->Now() - begun_, read_bytes_, sent_bytes_};
+  }
   PeerId to() const { return PeerId(message_.to_peer().id()); }
 
   void Start(Executor* strand) {
     strand_ = strand;
     begun_ = owner_->clock_->Now();
-    owner_->addresses_->Find(
-        StoreId(message_.to_peer().store_id()), [self = shared_from_this()](auto address) {
-          self->strand_->Post([self, address = std::move(address)] {
-            address.ok() ? self->Open(*address) : self->Finish(address.status());
-          });
-        });
+    owner_->addresses_->Find(store(), [self = shared_from_this()](auto address) {
+      self->strand_->Post([self, address = std::move(address)] {
+        address.ok() ? self->Open(*address) : self->Finish(address.status());
+      });
+    });
   }
 
  private:
@@ -51,6 +52,8 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
     std::shared_ptr<Transfer> transfer_;
   };
 
+  StoreId store() const { return StoreId(message_.to_peer().store_id()); }
+
   void Open(const std::string& address) {
     raft_serverpb::RaftSnapshotData header;
     if (!header.ParseFromString(message_.message().snapshot().data())) {
@@ -59,15 +62,24 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
     reader_ = std::make_unique<SnapshotReader>(std::move(data_), header.region().start_key(),
                                                header.region().end_key());
     rpc::CallOptions options;
-    options.timeout = kTimeout;
     options.runner = strand_;
     if (owner_->compressor_ != nullptr) Compressor::Announce(&options);
     stream_ = owner_->streams_->Open(address, kSnapshotPath, std::move(options),
                                      std::make_unique<Handler>(shared_from_this()));
     raft_serverpb::SnapshotChunk first;
     *first.mutable_message() = message_;
+    Watch();
     Send(first);
     Pump();
+  }
+
+  void Watch() {
+    watch_ =
+        strand_->PostAfter(owner_->patience_, [self = shared_from_this(), before = read_bytes_] {
+          if (self->finished_) return;
+          if (self->read_bytes_ != before || self->pausing_) return self->Watch();
+          self->Abort(DeadlineExceeded("the receiver has stopped taking the snapshot"));
+        });
   }
 
   // Sends until the stream has enough to do, the rate is used up, or all is sent.
@@ -84,7 +96,10 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
         const Duration wait = owner_->Reserve(next_.size());
         if (wait > Duration::zero()) return PumpAfter(wait);
       }
-      sent_bytes_ += next_.size();
+      read_bytes_ += next_.size();
+      // gzip, where it is configured, does better on the plain bytes.
+      const bool gzip = owner_->compressor_ != nullptr && owner_->compressor_->Covers(store());
+      if (owner_->compress_ && !gzip) CompressChunk(&next_);
       raft_serverpb::SnapshotChunk chunk;
       chunk.set_data(std::move(next_));
       next_.clear();
@@ -103,8 +118,9 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   bool Send(const raft_serverpb::SnapshotChunk& chunk) {
     std::string bytes = rpc::SerializeFramed(chunk);
     if (owner_->compressor_ != nullptr) {
-      owner_->compressor_->MaybeCompress(StoreId(message_.to_peer().store_id()), &bytes);
+      owner_->compressor_->MaybeCompress(store(), &bytes);
     }
+    sent_bytes_ += bytes.size();
     if (!stream_->Queue(&bytes)) return false;
     stream_->Flush();
     return true;
@@ -118,6 +134,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   void Finish(const absl::Status& status) {
     if (finished_) return;
     finished_ = true;
+    strand_->Cancel(watch_);
     reader_.reset();
     stream_.reset();
     owner_->strands_.front()->Post(
@@ -132,7 +149,8 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   std::unique_ptr<SnapshotReader> reader_;
   std::shared_ptr<rpc::OutgoingStream> stream_;
   std::string next_;  // Read, not yet sent.
-  uint64_t sent_bytes_ = 0;
+  uint64_t read_bytes_ = 0, sent_bytes_ = 0;
+  TimerId watch_ = TimerId::kNone;
   bool accepted_ = false;
   bool pausing_ = false;
   bool half_closed_ = false;
@@ -148,6 +166,7 @@ SnapshotSender::SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addre
       compressor_(compressor),
       strands_(std::move(strands)),
       clock_(clock),
+      patience_(kPatience * config.snapshot_stall),
       max_active_(config.max_sending_snapshots),
       pacer_(config.snapshot_bytes_per_second),
       done_(std::move(done)),
@@ -160,8 +179,7 @@ void SnapshotSender::Send(raft_serverpb::RaftMessage message,
   // Each that waits keeps the engine from forgetting what was overwritten since.  The leader takes
   // a new one when it tries again.
   if (waiting_.size() >= max_active_) {
-    return done_(RegionId(message.region_id()), PeerId(message.to_peer().id()), false,
-                 Duration::zero(), 0);
+    return done_(RegionId(message.region_id()), PeerId(message.to_peer().id()), {});
   }
   waiting_.push_back(std::make_shared<Transfer>(this, std::move(message), std::move(data)));
   StartNext();
@@ -193,8 +211,7 @@ void SnapshotSender::Finished(const std::shared_ptr<Transfer>& transfer,
   --active_;
   LOG_INFO(log_, "sent a snapshot", {"region_id", transfer->region().value},
            {"to", transfer->to().value}, {"result", status.ok() ? "ok" : Message(status)});
-  done_(transfer->region(), transfer->to(), status.ok(), clock_->Now() - transfer->begun(),
-        transfer->sent_bytes());
+  done_(transfer->region(), transfer->to(), transfer->outcome(status.ok()));
   StartNext();
 }
 

@@ -1,6 +1,7 @@
 // SnapshotSender: outgoing snapshots, from the engine's snapshot to the other store's stream.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -22,13 +23,19 @@
 namespace tikv::server {
 
 // Lives on the first of `strands`; transfers take turns on all of them, and may block on the disk.
-//  Reads as fast as the receiver takes it, below
-// the configured rate; as many as may be under way may also wait their turn, and more fail.
+// Reads as fast as the receiver takes it, below the configured rate, which counts bytes before
+// compression.  As many as may be under way may also wait their turn, and more fail.  A transfer
+// may take any time, as long as it makes progress.
 class SnapshotSender {
  public:
-  // Success, or the reason in the log; `bytes`: what of the region was sent.  Runs on the first
-  // strand, once per Send.
-  using Done = std::function<void(RegionId, PeerId, bool success, Duration took, uint64_t bytes)>;
+  // What a transfer has done, whether or not it succeeded.
+  struct Outcome {
+    bool success = false;  // If not, the log has the reason.
+    Duration took{};
+    uint64_t read_bytes = 0, sent_bytes = 0;
+  };
+  // Runs on the first strand, once per Send.
+  using Done = std::function<void(RegionId, PeerId, const Outcome&)>;
 
   // Everything given must outlive this object.
   SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses,
@@ -40,6 +47,8 @@ class SnapshotSender {
   void Send(raft_serverpb::RaftMessage message, std::shared_ptr<const engine::Snapshot> data);
   // On the first strand.
   void SetLimits(size_t max_active, uint64_t bytes_per_second);
+  // Whether all stores understand compressed chunks.  Thread-safe.
+  void AllowCompression(bool allow) { compress_ = allow; }
 
  private:
   class Transfer;
@@ -54,6 +63,8 @@ class SnapshotSender {
   const std::vector<Executor*> strands_;
   size_t turn_ = 0;
   Clock* clock_;
+  const Duration patience_;
+  std::atomic<bool> compress_{false};
   size_t max_active_;
   Mutex mutex_;
   Pacer pacer_ ABSL_GUARDED_BY(mutex_);
