@@ -118,6 +118,7 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Field("tick-interval", tick_interval, {.min = 1e7, .max = 1e10});
   v.Field("election-interval", election_interval, {.min = 1e8, .max = 6e10});
   v.Field("enable-prevote", enable_prevote);
+  v.Field("max-connections", max_connections);
   v.Field("max-request-bytes", max_request_bytes);
   v.Field("max-concurrent-tso-proxy-streamings", max_concurrent_tso_proxy_streamings);
   v.Field("tso-proxy-recv-from-client-timeout", tso_proxy_recv_from_client_timeout);

@@ -48,6 +48,7 @@ struct NodeConfig {
   Duration election_interval = std::chrono::seconds(1);
   bool enable_prevote = true;
   config::Size max_request_bytes = config::Size::MiB(150);
+  uint64_t max_connections = 0;  // 0: follows the memory.
   int64_t max_concurrent_tso_proxy_streamings = 5000;
   Duration tso_proxy_recv_from_client_timeout = std::chrono::hours(1);
 

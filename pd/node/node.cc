@@ -27,6 +27,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/process.h"
 #include "lib/rpc/channel.h"
+#include "lib/rpc/connection_limit.h"
 #include "lib/rpc/library_log.h"
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/method_metrics.h"
@@ -354,6 +355,7 @@ void Node::RegisterServices() {
   options.limits.max_short_streams = 100;
   options.limits.max_lateness = std::chrono::milliseconds(60);
   options.limits.max_message_bytes = config.max_request_bytes.bytes + kMessageOverhead;
+  rpc::LimitConnections(config.max_connections, MachineMemory(&fs), &options.limits);
   client_server = std::make_unique<rpc::Server>(options);
   client_server_metrics.emplace(client_server.get(), "pd_rpc_server",
                                 metrics::Labels{{"port", "client"}}, &registry);

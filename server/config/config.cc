@@ -155,6 +155,7 @@ void ServerConfig::Visit(config::Visitor& v) {
   v.Field("grpc-concurrency", grpc_concurrency, {.min = 1, .max = 64});
   v.Field("background-thread-count", background_thread_count, {.min = 1, .max = 64});
   v.Field("grpc-concurrent-stream", grpc_concurrent_stream, {.min = 1, .max = 1 << 20});
+  v.Field("max-connections", max_connections);
   v.Field("grpc-raft-conn-num", grpc_raft_conn_num, {.min = 1});
   v.Field("grpc-stream-initial-window-size", grpc_stream_initial_window_size,
           {.min = 65'535, .max = 2147483647.0});

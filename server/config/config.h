@@ -72,6 +72,7 @@ struct ServerConfig {
   uint64_t grpc_concurrency = 2;  // Event loops.
   uint64_t background_thread_count = 2;
   uint64_t grpc_concurrent_stream = 1024;
+  uint64_t max_connections = 0;  // 0: follows the memory.
   uint64_t grpc_raft_conn_num = 1;
   // The original has 2 MiB; what waits there is of no use when clients have given up.
   Size grpc_stream_initial_window_size = Size::KiB(256);

@@ -47,6 +47,8 @@ std::vector<KeyRule> WorkingProcessKeys() {
             "follows the "
             "CPU quota"),
       Works("server.grpc-concurrent-stream", "maximum concurrent calls per connection"),
+      Works("server.max-connections",
+            "maximum connections to the gRPC port; 0: [follows the memory](limits.md)"),
       Works("server.grpc-stream-initial-window-size", "HTTP/2 flow control window of each stream"),
       Works("server.grpc-compression-type",
             "`gzip` or `deflate`: compress Raft messages and snapshots [for other "
@@ -61,9 +63,11 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works(
           "server.concurrent-recv-snap-limit",
           "maximum snapshots received at once; further ones are rejected, and the sender retries"),
-      Works("server.snap-io-max-bytes-per-sec",
-            "bandwidth limit for sending snapshots, and again for receiving them; a low one also "
-            "limits them to as many at once as finish in five minutes; 0: no limit"),
+      Works(
+          "server.snap-io-max-bytes-per-sec",
+          "[bandwidth limit](../operate/scaling.md#how-fast-data-moves) for sending snapshots, and "
+          "again for receiving them; a low one also "
+          "limits them to as many at once as finish in five minutes; 0: no limit"),
       Works("server.graceful-shutdown-timeout",
             "time allowed at shutdown to transfer leaders and drain requests"),
       Works("server.labels", "store labels, such as zone and host, that PD uses to place replicas"),

@@ -112,6 +112,10 @@ std::vector<std::string> NodeConfig::Adjustments() const {
     if (given.bytes <= most + Size::MiB(1).bytes) return;
     lowered(key, FormatSize(given), FormatSize(Size{most}), why);
   };
+  if (const uint64_t most = open_file_shares().grpc_connections; server.max_connections > most) {
+    lowered("server.max-connections", server.max_connections, most,
+            "the limit on open files allows no more");
+  }
   check_size("memory-usage-limit", memory_usage_limit, machine.memory_bytes,
              "that is all the memory of the machine or container");
   check_size("storage.block-cache.capacity", storage.block_cache.capacity,

@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "lib/diagnostics/log_search.h"
+#include "lib/rpc/connection_limit.h"
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/server_metrics.h"
 #include "server/config/config_metrics.h"
@@ -108,6 +109,8 @@ rpc::ServerOptions Listeners::GrpcOptions() {
   options.limits.stream_window_bytes =
       static_cast<uint32_t>(process_.config.server.grpc_stream_initial_window_size.bytes);
   LeaveRoom(process_.memory_limit, &options.limits);
+  rpc::LimitConnections(process_.config.server.max_connections, process_.memory_limit,
+                        &options.limits);
   options.limits.max_connections = std::min<uint64_t>(
       options.limits.max_connections, process_.config.open_file_shares().grpc_connections);
   options.keepalive_interval = std::chrono::duration_cast<std::chrono::milliseconds>(
