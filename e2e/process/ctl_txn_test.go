@@ -171,6 +171,8 @@ func TestCtlRegionsAndStores(t *testing.T) {
 	)
 	until("store show $S", "2/0.5 zone=a")
 	until("store limit", "$S 90")
+	check(ctlCase{"store reset-limit", 0, "updated"})
+	until("store limit", "100MiB/s")
 
 	operate("region transfer-leader $R $F")
 	until("region show $R", "END $R $F ")

@@ -201,6 +201,21 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdRefuses(t, c, "POST", evict+"config", `{"store-id-ranges": {}}`, "cannot be changed")
 		pdRefuses(t, c, "POST", evict+"config", fmt.Sprintf(`{"store_id": %d, "ranges": ["a", "b"]}`, store), "all leaders")
 	})
+	t.Run("settings can be reset", func(t *testing.T) {
+		config := func() string { return fmt.Sprint(pdAnswer[map[string]any](t, c, "GET", "v1/config", "")) }
+		const keys = "schedule.merge-schedule-limit,schedule.disable-make-up-replica,schedule.store-limit," +
+			"replication-mode.dr-auto-sync.wait-store-timeout,label-property.reject-leader"
+		pdAnswer[string](t, c, "POST", "v1/config?reset="+keys, `{}`)
+		before := config()
+		pdAnswer[string](t, c, "POST", "v1/config", `{"schedule.merge-schedule-limit": 3, "schedule.disable-make-up-replica": true,
+			"schedule.store-limit": {"1": {"add-peer": 5}}, "replication-mode.dr-auto-sync.wait-store-timeout": "2m",
+			"label-property.reject-leader": [{"key": "zone", "value": "far"}]}`)
+		pdAnswer[string](t, c, "POST", "v1/config?reset="+keys, `{}`)
+		if after := config(); after != before {
+			t.Errorf("before: %s\nafter: %s", before, after)
+		}
+		pdRefuses(t, c, "POST", "v1/config?reset=schedule.typo", `{}`, "no such key")
+	})
 	t.Run("a store limit expires", func(t *testing.T) {
 		limit := func() map[string]float64 {
 			for _, only := range pdAnswer[map[string]map[string]float64](t, c, "GET", "v1/stores/limit", "") {
@@ -214,7 +229,11 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 			t.Errorf("limit %v", now)
 		}
 		pdAnswer[string](t, c, "POST", "v1/stores/limit?ttlSecond=1", `{"rate": 77}`)
-		await(t, "the stored limit", func() bool { return limit()["add-peer"] == 15 && limit()["remove-peer"] == 20 })
+		await(t, "the stored limit", func() bool { return limit()["bytes-per-second"] == 100<<20 && limit()["remove-peer"] == 20 })
+		pdAnswer[string](t, c, "DELETE", "v1/stores/limit", "")
+		if now := limit(); now["remove-peer"] != now["add-peer"] {
+			t.Errorf("limit %v", now)
+		}
 	})
 	t.Run("history is kept by revisions", func(t *testing.T) {
 		for range 20 {

@@ -166,8 +166,9 @@ constexpr Rule kRules[] = {
      "store/{id}/state store/{id}/label store/{id}/weight store/{id}/limit stores/limit "
      "regions/accelerate-schedule regions/accelerate-schedule/batch regions/scatter regions/split "
      "operators checker/{name} schedulers schedulers/{name} scheduler-config/{name}/config"},
-    {kAdminChange, "POST /pd/api/v1/", "cluster/key-kinds/{kind}"},
-    {kAdminChange, "DELETE /pd/api/v1/", "cluster/key-kinds/{kind}"},
+    {kAdminChange, "POST /pd/api/v1/", "cluster/key-kinds/{kind} stores/ok-to-stop"},
+    {kAdminChange, "DELETE /pd/api/v1/",
+     "cluster/key-kinds/{kind} stores/ok-to-stop stores/limit store/{id}/limit"},
     {kAdminChange, "POST /pd/api/v1/admin/",
      "base-alloc-id reset-ts history-start log cluster/markers/snapshot-recovering "
      "cluster/markers/pitr-restore-mode unsafe/remove-failed-stores "

@@ -18,7 +18,7 @@ ClusterState ClusterParts::Describe(const LockedState& lock) const {
           .external_ts = markers.external_ts(lock),
           .format = format.format(lock),
           .stores = stores.table(lock),
-          .removals = stores.removals(lock),
+          .progress = stores.progress(lock),
           .min_resolved_ts = stores.min_resolved_ts(lock),
           .regions = regions.table(lock),
           .hot = regions.hot(lock),

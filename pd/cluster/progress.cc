@@ -11,11 +11,11 @@ constexpr int64_t kSampleMs = 1'000;
 
 }  // namespace
 
-Progress RemovalHistory::Now() const {
-  Progress out;
+Progress MoveHistory::Now() const {
+  Progress out{action};
   const Sample& first = samples.front();
   const Sample& last = samples.back();
-  if (whole_mib <= 0) return {1, 0, 0};
+  if (whole_mib <= 0) return {action, 1, 0, 0};
   out.done = std::clamp(last.moved_mib / whole_mib, 0.0, 1.0);
   const double seconds = static_cast<double>(last.at_ms - first.at_ms) / 1000;
   if (seconds > 0) {
@@ -28,32 +28,37 @@ Progress RemovalHistory::Now() const {
   return out;
 }
 
-void RemovalProgress::Update(StoreId id, double held_mib, int64_t now_ms) {
-  auto [it, fresh] = stores_.try_emplace(id.value);
-  RemovalHistory& h = it->second;
-  if (fresh) h.whole_mib = held_mib;
+void StoreProgress::Update(StoreId id, std::string_view action, double left_mib, int64_t now_ms) {
+  MoveHistory& h = stores_[id.value];
+  if (h.action != action) h = {action, left_mib, {}};
   // Regions grow while they wait to be moved.
-  const double moved = std::max(0.0, h.whole_mib - held_mib);
+  const double moved = std::max(0.0, h.whole_mib - left_mib);
   if (!h.samples.empty() && now_ms - h.samples.back().at_ms < kSampleMs) return;
   h.samples.push_back({now_ms, moved});
   while (h.samples.size() > 2 && now_ms - h.samples[1].at_ms >= kWindowMs) h.samples.pop_front();
 }
 
-std::optional<Progress> RemovalProgress::Of(StoreId id) const {
+std::optional<Progress> StoreProgress::Of(StoreId id) const {
   auto it = stores_.find(id.value);
   if (it == stores_.end()) return std::nullopt;
   return it->second.Now();
 }
 
-std::optional<Progress> RemovalProgress::Overall() const {
-  if (stores_.empty()) return std::nullopt;
+std::optional<Progress> StoreProgress::Overall(std::string_view action) const {
   Progress out;
+  double count = 0;
   for (const auto& [id, history] : stores_) {
+    if (history.action != action) continue;
     const Progress one = history.Now();
-    out.done += one.done / static_cast<double>(stores_.size());
-    out.mib_per_second += one.mib_per_second / static_cast<double>(stores_.size());
+    ++count;
+    out.action = one.action;
+    out.done += one.done;
+    out.mib_per_second += one.mib_per_second;
     out.left_seconds = std::max(out.left_seconds, one.left_seconds);
   }
+  if (count == 0) return std::nullopt;
+  out.done /= count;
+  out.mib_per_second /= count;
   return out;
 }
 

@@ -60,7 +60,7 @@ struct ClusterState {
   const int& format;
   // StoreRegistry:
   const StoreTable& stores;
-  const RemovalProgress& removals;
+  const StoreProgress& progress;
   const MinResolvedTs& min_resolved_ts;
   // RegionRegistry:
   const RegionTable& regions;

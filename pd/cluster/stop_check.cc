@@ -74,8 +74,11 @@ std::string StopCheck::Obstacle(const Region& region, const replicapb::VoterSet&
                      fmt::join(faults, ""));
 }
 
-StopVerdict StopCheck::Judge(const std::set<uint64_t>& stopping, bool ignore_unreplicated) const {
+StopVerdict StopCheck::Judge(const std::set<uint64_t>& stopping, bool ignore_unreplicated,
+                             const std::set<uint64_t>& reserved) const {
   StopVerdict verdict;
+  std::set<uint64_t> gone = reserved;
+  gone.insert(stopping.begin(), stopping.end());
   std::unordered_set<uint64_t> blocking;
   for (const uint64_t store : stopping) {
     const auto affected = by_store_.find(store);
@@ -84,7 +87,7 @@ StopVerdict StopCheck::Judge(const std::set<uint64_t>& stopping, bool ignore_unr
       const Region& region = regions_[i];
       for (const replicapb::VoterSet& voters : region.view.voter_sets()) {
         if (ignore_unreplicated && voters.stores_size() < 3) continue;
-        std::string reason = Obstacle(region, voters, stopping);
+        std::string reason = Obstacle(region, voters, gone);
         if (reason.empty()) continue;
         blocking.insert(region.view.region_id());
         if (verdict.reasons.size() < StopVerdict::kMaxListed)

@@ -32,8 +32,9 @@ class StopCheck {
   void Complete(const std::vector<RegionPtr>& regions);
 
   // `ignore_unreplicated`: regions of one or two voters, which can never spare one, are not in the
-  // way.
-  StopVerdict Judge(const std::set<uint64_t>& stopping, bool ignore_unreplicated) const;
+  // way.  `reserved`: stores that others may stop at any moment.
+  StopVerdict Judge(const std::set<uint64_t>& stopping, bool ignore_unreplicated,
+                    const std::set<uint64_t>& reserved = {}) const;
   const std::set<uint64_t>& legacy_stores() const { return legacy_; }
 
  private:

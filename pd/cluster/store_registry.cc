@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "pd/schedule/feasibility.h"
+#include "pd/schedule/filter.h"
 
 namespace tikv::pd {
 namespace {
@@ -131,7 +132,7 @@ uint64_t StoreRegistry::ClusterMinResolvedTs() {
 
 void StoreRegistry::Reset(const LockedState&) {
   stores_.Clear();
-  removals_ = RemovalProgress();
+  progress_ = StoreProgress();
   min_resolved_ts_ = MinResolvedTs();
 }
 
@@ -176,8 +177,8 @@ void StoreRegistry::AdvanceStates(const LockedState& state) {
   // Counts are only complete when every key's region has been reported to this leader: a store
   // that looks empty before that may hold the last replica of something.
   const bool complete = regions.reported() == regions.size() && regions.Covered();
+  TrackProgress(state);
   for (const auto& [id, store] : stores_.all()) {
-    TrackRemoval(state, store);
     const size_t held = regions.OfStore(store.id()).region_count();
     if (store.preparing() &&
         (regions.size() < kSmallCluster || held > 0 ||
@@ -243,12 +244,43 @@ void StoreRegistry::OnChanged(const LockedState& state, const std::optional<Stor
   mode_->OnStoreChanged(state, *before, after);
 }
 
-void StoreRegistry::TrackRemoval(const LockedState& state, const StoreInfo& store) {
-  if (!store.removing()) return removals_.Forget(store.id());
-  // Until every region has been reported nobody knows what the store holds.
-  if (state->regions.reported() < state->regions.size()) return;
-  const StoreRegions& held = state->regions.OfStore(store.id());
-  removals_.Update(store.id(), static_cast<double>(held.region_size_mib), leader_->NowMs());
+void StoreRegistry::TrackProgress(const LockedState& state) {
+  constexpr int64_t kLongestPauseMs = 120'000;  // Between two replicas of one filling.
+  const ClusterView view = dispatcher_->View(state);
+  std::vector<StoreId> gaining;
+  for (const auto& [id, store] : stores_.all()) {
+    const StoreRegions& held = state->regions.OfStore(store.id());
+    if (store.removing() || (store.up() && IsLost(view, store) && held.region_count() > 0)) {
+      // Until every region has been reported nobody knows what the store holds.
+      if (state->regions.reported() < state->regions.size()) continue;
+      progress_.Update(store.id(), store.removing() ? kRemoving : kRepairing,
+                       static_cast<double>(held.region_size_mib), view.now_ms);
+    } else if (store.up() && state->operators.Balances(store.id(), StoreWork::kAdd,
+                                                       view.now_ms - kLongestPauseMs)) {
+      gaining.push_back(store.id());
+    } else {
+      progress_.Forget(store.id());
+    }
+  }
+  if (!gaining.empty()) TrackFilling(view, gaining);
+}
+
+// Balancing all the time moves a replica here and there, and stops a little short of even.
+void StoreRegistry::TrackFilling(const ClusterView& view, const std::vector<StoreId>& stores) {
+  std::map<StoreId, double> shares = FairSharesMib(view);
+  for (const StoreId id : stores) {
+    const double share = shares[id];
+    const double slack = std::max(static_cast<double>(view.regions.average_size_mib()), share / 50);
+    const double left =
+        share - slack - static_cast<double>(view.regions.OfStore(id).region_size_mib);
+    const std::optional<Progress> so_far = progress_.Of(id);
+    const bool begun = so_far && so_far->action == kPreparing;
+    if (left > (begun ? 0 : share / 5)) {
+      progress_.Update(id, kPreparing, left, view.now_ms);
+    } else {
+      progress_.Forget(id);
+    }
+  }
 }
 
 meta::Op StoreRegistry::StoreOp(const StoreInfo& store) const {

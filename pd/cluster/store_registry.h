@@ -43,7 +43,7 @@ class StoreRegistry {
   uint64_t ClusterMinResolvedTs();
 
   const StoreTable& table(const LockedState&) const { return stores_; }
-  const RemovalProgress& removals(const LockedState&) const { return removals_; }
+  const StoreProgress& progress(const LockedState&) const { return progress_; }
   const MinResolvedTs& min_resolved_ts(const LockedState&) const { return min_resolved_ts_; }
   void Reset(const LockedState&);
   // Keeps what is not persisted, such as the latest statistics.
@@ -64,7 +64,8 @@ class StoreRegistry {
   std::optional<StoreInfo> Copy(StoreId id) const;
   void OnChanged(const LockedState& state, const std::optional<StoreInfo>& before,
                  const StoreInfo& after);
-  void TrackRemoval(const LockedState& state, const StoreInfo& store);
+  void TrackProgress(const LockedState& state);
+  void TrackFilling(const ClusterView& view, const std::vector<StoreId>& stores);
   meta::Op StoreOp(const StoreInfo& store) const;
 
   Leadership* const leader_;
@@ -74,7 +75,7 @@ class StoreRegistry {
   ReplicationMode* const mode_;
   FormatTracker* const format_;
   StoreTable stores_;
-  RemovalProgress removals_;
+  StoreProgress progress_;
   MinResolvedTs min_resolved_ts_;
 };
 

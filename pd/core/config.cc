@@ -22,6 +22,11 @@ using Json = Config::Json;
 
 constexpr std::string_view kDisablePrefix = "schedule.disable-";
 
+// Releases up to 0.2.0 stored their default for store-balance-rate as if a user had chosen it.
+// Their documents lack the marker.
+constexpr char kByteLimitsMarker[] = "byte-limits";
+constexpr double kOldBalanceRate = 15;
+
 // The store of a temporary limit, "add-peer-7" or "remove-peer-7"; nullopt for other keys.
 std::optional<uint64_t> StoreOfLimitKey(const std::string& key) {
   for (const std::string prefix : {"add-peer-", "remove-peer-"}) {
@@ -72,12 +77,11 @@ ScheduleConfig TypedSchedule(const Json& s) {
   c.joint_consensus = on("enable-joint-consensus");
   c.allow_split = on("enable-tikv-split-region");
   c.halted = on("halt-scheduling");
-  // As in the original, 0 stands for the default.
   if (const double rate = ratio("store-balance-rate"); rate > 0) c.default_limit = {rate, rate};
   for (const auto& [store, limit] : s.at("store-limit").items()) {
     StoreLimit& l = c.store_limit[std::stoull(store)] = c.default_limit;
-    l.add_peer = limit.value("add-peer", l.add_peer);
-    l.remove_peer = limit.value("remove-peer", l.remove_peer);
+    if (limit.contains("add-peer")) l.add_peer = limit.at("add-peer").get<double>();
+    if (limit.contains("remove-peer")) l.remove_peer = limit.at("remove-peer").get<double>();
   }
   return c;
 }
@@ -284,12 +288,9 @@ bool Config::RejectsLeader(const StoreInfo& store) const {
 }
 
 void Config::SetStoreLimit(StoreId store, std::string_view kind, double rate) {
-  // Not from schedule_, which includes temporary limits.
-  StoreLimit l = TypedSchedule(Section("schedule")).LimitOf(store);
-  if (kind != "remove-peer") l.add_peer = rate;
-  if (kind != "add-peer") l.remove_peer = rate;
-  (*document_)["schedule"]["store-limit"][std::to_string(store.value)] = {
-      {"add-peer", l.add_peer}, {"remove-peer", l.remove_peer}};
+  Json& limit = (*document_)["schedule"]["store-limit"][std::to_string(store.value)];
+  if (kind != "remove-peer") limit["add-peer"] = rate;
+  if (kind != "add-peer") limit["remove-peer"] = rate;
   Refresh();
 }
 
@@ -299,7 +300,9 @@ void Config::RemoveStoreLimit(StoreId store) {
 }
 
 std::string Config::Serialize() const {
-  return document_->dump(-1, ' ', false, Json::error_handler_t::replace);
+  Json stored = *document_;
+  stored[kByteLimitsMarker] = true;
+  return stored.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 absl::Status Config::Load(std::string_view text) {
@@ -319,7 +322,9 @@ absl::Status Config::Load(std::string_view text) {
     }
     if (!it->is_object()) continue;
     for (const auto& [item, value] : it->items()) {
-      SetItem(&next, section, item, value).IgnoreError();
+      const bool old_default = item == "store-balance-rate" && value == kOldBalanceRate &&
+                               !stored->contains(kByteLimitsMarker);
+      if (!old_default) SetItem(&next, section, item, value).IgnoreError();
     }
   }
   // The file's lifetime may be below the stored minimum.

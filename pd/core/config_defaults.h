@@ -29,7 +29,7 @@ inline constexpr char kDefaultConfig[] = R"json({
     "hot-region-schedule-limit": 4,
     "hot-region-cache-hits-threshold": 3,
     "store-limit": {},
-    "store-balance-rate": 15.0,
+    "store-balance-rate": 0.0,
     "tolerant-size-ratio": 0.0,
     "low-space-ratio": 0.8,
     "high-space-ratio": 0.7,

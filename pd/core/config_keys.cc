@@ -48,6 +48,8 @@ std::vector<KeyRule> MemberRules() {
       Works("election-interval",
             "a member starts an election after this long without a leader; at least five ticks, or "
             "six if that is longer than the default"),
+      Works("max-connections",
+            "maximum connections to the client port; 0: [follows the memory](limits.md)"),
       Works("max-request-bytes",
             "maximum request size; larger requests fail with RESOURCE_EXHAUSTED"),
       Works("security.cacert-path", "PEM file of the trusted certificate authorities"),
@@ -158,7 +160,8 @@ std::vector<KeyRule> ClusterRules() {
             "per store id, the replicas that may be added (`add-peer`) and removed (`remove-peer`) "
             "per minute"),
       Works("schedule.store-balance-rate",
-            "default for both rates, for stores not listed in `store-limit`"),
+            "default for both rates, for stores not listed in `store-limit`; 0: moves are "
+            "[limited in bytes](../operate/scaling.md#how-fast-data-moves)"),
       Works("schedule.tolerant-size-ratio",
             "tolerated size difference between stores, in multiples of the average region size; 0: "
             "derived from the cluster size"),

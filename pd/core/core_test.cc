@@ -217,6 +217,19 @@ TEST(Config, ForgetsTemporaryValues) {
   EXPECT_FALSE(c.SetTemporary({{"schedule.nosuch", 9}}, 1).ok());
 }
 
+TEST(Config, TheStoreLimitThatOldReleasesStoredByDefaultIsDropped) {
+  const auto limit_after = [](const std::string& stored) {
+    Config config;
+    EXPECT_TRUE(config.Load(stored).ok());
+    return config.schedule().default_limit.add_peer;
+  };
+  EXPECT_EQ(limit_after(R"({"schedule": {"store-balance-rate": 15.0}})"), std::nullopt);
+  EXPECT_EQ(limit_after(R"({"schedule": {"store-balance-rate": 16.0}})"), 16);
+  Config chosen;
+  ASSERT_TRUE(chosen.Update({{"store-balance-rate", 15}}).ok());
+  EXPECT_EQ(limit_after(chosen.Serialize()), 15);
+}
+
 TEST(Config, PersistsWhatWasChanged) {
   Config a;
   ASSERT_TRUE(a.Update({{"leader-schedule-limit", 9}}).ok());
@@ -227,7 +240,7 @@ TEST(Config, PersistsWhatWasChanged) {
   ASSERT_TRUE(b.Load(a.Serialize()).ok());
   EXPECT_EQ(b.document(), a.document());
   EXPECT_EQ(b.schedule().LimitOf(StoreId(7)).add_peer, 30);
-  EXPECT_EQ(b.schedule().LimitOf(StoreId(7)).remove_peer, 15);
+  EXPECT_EQ(b.schedule().LimitOf(StoreId(7)).remove_peer, std::nullopt);
   StoreInfo store;
   Label(&store.meta, "zone", "z1");
   EXPECT_TRUE(b.RejectsLeader(store));

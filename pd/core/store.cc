@@ -79,6 +79,13 @@ void StoreInfo::KeepVolatile(const StoreInfo& old) {
   persisted_heartbeat_ms = std::min(persisted_heartbeat_ms, old.persisted_heartbeat_ms);
 }
 
+uint64_t StoreInfo::AnnouncedSetting(std::string_view name, uint64_t by_default) const {
+  for (const pdpb::RecordPair& pair : stats.op_latencies()) {
+    if (pair.key() == name) return pair.value();
+  }
+  return by_default;
+}
+
 int StoreInfo::format_version() const { return FormatOfStore(meta.git_hash()); }
 
 int StoreTable::UsableFormat(int cluster_format, const std::set<uint64_t>& ignored) const {

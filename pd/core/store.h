@@ -20,10 +20,9 @@
 
 namespace tikv::pd {
 
-// Operators per minute that may start on one store.
+// The replicas a minute that a user lets one store gain and lose.
 struct StoreLimit {
-  double add_peer = 15;
-  double remove_peer = 15;
+  std::optional<double> add_peer, remove_peer;
 };
 
 // How long a store may be silent before it counts as...
@@ -62,6 +61,8 @@ struct StoreInfo {
   }
   // "" when the store has no such label.  Label keys are compared without case.
   std::string_view Label(std::string_view key) const;
+  // StoreStats has no field for a store's settings, so they travel among its named figures.
+  uint64_t AnnouncedSetting(std::string_view name, uint64_t by_default) const;
   // See docs/reference/releases.md.
   int format_version() const;
   // Seconds since it started; 0 before its first heartbeat.

@@ -18,8 +18,9 @@ constexpr size_t kMaxStepText = 200;  // The text of a split has all its keys.
 // JavaScript's numbers cannot hold every id.
 std::string IdText(uint64_t id) { return std::to_string(id); }
 
-Json RemovalJson(const Progress& progress) {
-  return {{"done", progress.done},
+Json ProgressJson(const Progress& progress) {
+  return {{"action", progress.action},
+          {"done", progress.done},
           {"left_seconds", progress.mib_per_second > 0 ? Json(progress.left_seconds) : Json()}};
 }
 
@@ -27,23 +28,23 @@ Json StoreSummary(const ClusterState& state, const StoreInfo& store, const std::
                   int64_t now_ms) {
   const auto& schedule = state.config.schedule();
   const StoreRegions& held = state.regions.OfStore(store.id());
+  const std::optional<Progress> progress = state.progress.Of(store.id());
   Json labels = Json::array();
   for (const auto& label : store.meta.labels()) {
     if (label.key() != zone_label) labels.push_back(label.key() + "=" + label.value());
   }
-  return {
-      {"id", IdText(store.id().value)},
-      {"address", store.meta.address()},
-      {"zone", store.Label(zone_label)},
-      {"labels", std::move(labels)},
-      {"state", store.StateName(now_ms, schedule.max_store_down_ms)},
-      {"capacity", store.stats.capacity()},
-      {"available", std::min(store.stats.available(), store.stats.capacity())},
-      {"low_space", store.LowSpace(schedule.low_space_ratio, state.regions.size())},
-      {"leaders", held.leaders.size()},
-      {"replicas", held.region_count()},
-      {"removal", store.removing() ? RemovalJson(state.removals.Of(store.id()).value_or(Progress()))
-                                   : Json()}};
+  return {{"id", IdText(store.id().value)},
+          {"address", store.meta.address()},
+          {"zone", store.Label(zone_label)},
+          {"labels", std::move(labels)},
+          {"state", store.StateName(now_ms, schedule.max_store_down_ms)},
+          {"capacity", store.stats.capacity()},
+          {"available", std::min(store.stats.available(), store.stats.capacity())},
+          {"low_space", store.LowSpace(schedule.low_space_ratio, state.regions.size())},
+          {"leaders", held.leaders.size()},
+          {"replicas", held.region_count()},
+          {"removal", store.removing() ? ProgressJson(progress.value_or(Progress())) : Json()},
+          {"progress", progress && !store.removing() ? ProgressJson(*progress) : Json()}};
 }
 
 Json OperatorsJson(const OperatorController& controller, int64_t now_ms) {

@@ -6,7 +6,7 @@
 
 namespace tikv::pd::dashboard {
 
-// Stores, removals, the oldest operators and the counts of regions.  Visits no region.
+// Stores, their progress, the oldest operators and the counts of regions.  Visits no region.
 Json OverviewJson(Cluster& cluster);
 
 // The map of the regions that intersect `range`.  Visits all of them, so it must not run on an I/O

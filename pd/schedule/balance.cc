@@ -215,13 +215,13 @@ constexpr double kMoving = 5;
 double SourceScore(const ClusterView& view, const OperatorController& running, const StoreInfo& s,
                    double tolerance) {
   const double leaving = std::min<double>(0, kMoving * running.Of(s.id()).region_size_mib);
-  return RegionScore(view, s, leaving - tolerance);
+  return RegionScore(view, s, leaving - tolerance, running.UnreportedMib(s));
 }
 
 double TargetScore(const ClusterView& view, const OperatorController& running, const StoreInfo& s,
                    double tolerance) {
   const double coming = std::max<double>(0, kMoving * running.Of(s.id()).region_size_mib);
-  return RegionScore(view, s, coming + tolerance);
+  return RegionScore(view, s, coming + tolerance, running.UnreportedMib(s));
 }
 
 // By how many regions two stores must differ on either side before one moves.
@@ -250,10 +250,12 @@ class RegionMoves {
     for (const auto& [id, s] : view_.stores.all()) {
       const char* away = s.disconnected(view_.now_ms) ? "disconnected" : nullptr;
       if (!Passes(view_, scheduler_, true, s, s.up() ? away : "removing")) continue;
-      if (Passes(view_, scheduler_, true, s, RegionSourceObstacle(view_, s))) {
+      if (!WasJust(s, StoreWork::kAdd) &&
+          Passes(view_, scheduler_, true, s, RegionSourceObstacle(view_, s))) {
         sources.push_back({&s, SourceScore(view_, running_, s, 0)});
       }
-      if (Passes(view_, scheduler_, false, s, RegionTargetObstacle(view_, s))) {
+      if (!WasJust(s, StoreWork::kRemove) &&
+          Passes(view_, scheduler_, false, s, RegionTargetObstacle(view_, s))) {
         targets_.push_back({&s, TargetScore(view_, running_, s, 0)});
       }
     }
@@ -275,6 +277,13 @@ class RegionMoves {
   }
 
  private:
+  // A store that is being filled gives nothing away, and one that is giving takes nothing.
+  // Otherwise regions would take a detour whenever the right store is at its limit.
+  bool WasJust(const StoreInfo& store, StoreWork work) const {
+    constexpr int64_t kTurnAroundMs = 10'000;
+    return running_.Balances(store.id(), work, view_.now_ms - kTurnAroundMs);
+  }
+
   // In MiB.
   double Tolerance(uint64_t region_size_mib) const {
     return tolerated_regions_ *
@@ -286,8 +295,9 @@ class RegionMoves {
       // Where there are many, empty ones will be merged sooner or later.
       constexpr size_t kFew = 100;
       return (r.approximate_size_mib > 1 || view_.regions.size() < kFew) &&
-             running_.HasLimit(view_, from.id(), false, r.approximate_size_mib) &&
-             Free(view_, r, running_, planned_) && RegionFit(view_, r).HasExactVoters();
+             running_.HasLimit(view_, from.id(), StoreWork::kRemove, r) &&
+             running_.CanSend(view_, r) && Free(view_, r, running_, planned_) &&
+             RegionFit(view_, r).HasExactVoters();
     });
   }
 
@@ -313,12 +323,12 @@ class RegionMoves {
       // Every later target has a higher score.
       if (source_score <= TargetScore(view_, running_, to, tolerance)) return;
       if (r->PeerOn(to.id()) != nullptr ||
-          !running_.HasLimit(view_, to.id(), true, r->approximate_size_mib) ||
+          !running_.HasLimit(view_, to.id(), StoreWork::kAdd, *r) ||
           !fit.AllowsMove(from.id(), to) ||
           !loads_.Permits(r->id(), {.from = from.id(), .to = to.id(), .peer = true})) {
         continue;
       }
-      auto op = MovePeer(view_, r, from.id(), to.id(), "balance-region", 0);
+      auto op = MovePeer(view_, r, from.id(), to.id(), kBalanceRegion, 0);
       if (!op.ok()) continue;
       planned_.push_back(*std::move(op));
       taken_.insert({from.id(), to.id()});

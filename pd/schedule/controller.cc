@@ -11,15 +11,11 @@ namespace {
 constexpr int64_t kRememberMs = 10 * 60'000;
 constexpr size_t kMaxRecords = 10'000;
 
-// What moving one region costs of a store's limit; small ones are cheap, empty ones free.
-double Cost(uint64_t size_mib) {
-  if (size_mib <= 1) return 0;
-  return size_mib <= 20 ? 0.2 : 1;
-}
-
 struct PeerMove {
   StoreId store;
-  bool add;
+  StoreWork work;
+
+  int sign() const { return work == StoreWork::kAdd ? 1 : -1; }
 };
 
 std::string_view EventOf(OperatorStatus status) {
@@ -38,10 +34,29 @@ std::string_view EventOf(OperatorStatus status) {
 std::vector<PeerMove> Moves(const Operator& op) {
   std::vector<PeerMove> out;
   for (const Step& s : op.steps) {
-    if (const auto* a = std::get_if<AddLearner>(&s)) out.push_back({a->at.store, true});
-    if (const auto* r = std::get_if<RemovePeer>(&s)) out.push_back({r->at.store, false});
+    if (const auto* a = std::get_if<AddLearner>(&s)) out.push_back({a->at.store, StoreWork::kAdd});
+    if (const auto* r = std::get_if<RemovePeer>(&s))
+      out.push_back({r->at.store, StoreWork::kRemove});
   }
   return out;
+}
+
+// The moves, and a copy from the leader for each new replica.
+std::vector<PeerMove> Work(const ClusterView& view, const Operator& op) {
+  std::vector<PeerMove> out = Moves(op);
+  const StoreId leader(view.regions.ById(op.region)->leader.store_id());
+  out.insert(out.end(), std::ranges::count(out, StoreWork::kAdd, &PeerMove::work),
+             {leader, StoreWork::kSend});
+  return out;
+}
+
+// Giving up would waste a copy that may be under way.  Its sender watches its progress.
+bool MayBeCopying(const ClusterView& view, const Step& step, const RegionInfo& region) {
+  const auto* add = std::get_if<AddLearner>(&step);
+  if (add == nullptr || region.PeerOn(add->at.store) == nullptr) return false;
+  const StoreInfo* store = view.stores.Find(add->at.store);
+  return store != nullptr && !store->disconnected(view.now_ms) &&
+         store->stats.receiving_snap_count() > 0;
 }
 
 // As its leader tells, a majority of the region's voters follow, and after the step none would: it
@@ -108,47 +123,43 @@ Operator ReserveTarget(const Operator& merge) {
 
 }  // namespace
 
-OperatorController::Tokens OperatorController::TokensOf(const ClusterView& view,
-                                                        const TokenKey& key) const {
-  const StoreLimit limit = view.config.schedule().LimitOf(key.first);
-  const double per_second = (key.second ? limit.add_peer : limit.remove_peer) / 60;
-  const double burst = std::max(1.0, per_second);
-  const auto it = tokens_.find(key);
-  Tokens tokens = it != tokens_.end() ? it->second : Tokens(per_second, burst);
-  tokens.SetRate(per_second, burst);
-  return tokens;
-}
-
-bool OperatorController::HasLimit(const ClusterView& view, StoreId store, bool add,
-                                  uint64_t region_size_mib) const {
-  const StoreInfo* s = view.stores.Find(store);
-  // A store that is to be emptied gives away as fast as the others can take.
-  if (!add && s != nullptr && s->removing()) return true;
-  const double cost = Cost(region_size_mib);
-  return cost == 0 ||
-         TokensOf(view, {store, add}).Level(std::chrono::milliseconds(view.now_ms)) >= cost;
-}
-
 absl::Status OperatorController::CheckLimits(const ClusterView& view, const Operator& op) const {
   if (op.priority == OperatorPriority::kUrgent || (op.kind & kOpAdmin) != 0) {
     return absl::OkStatus();
   }
-  for (const PeerMove& m : Moves(op)) {
-    if (!HasLimit(view, m.store, m.add, op.region_size_mib)) {
+  for (const PeerMove& m : Work(view, op)) {
+    if (!limits_.Allows(view, m.store, m.work, op.region_size_mib)) {
       return FailedPrecondition("the {} limit of store {} is exhausted",
-                                m.add ? "add-peer" : "remove-peer", m.store.value);
+                                m.work == StoreWork::kAdd ? "add-peer" : "remove-peer",
+                                m.store.value);
     }
   }
   return absl::OkStatus();
 }
 
 void OperatorController::TakeTokens(const ClusterView& view, const Operator& op) {
+  for (const PeerMove& m : Work(view, op)) limits_.Take(view, m.store, m.work, op.region_size_mib);
+}
+
+void OperatorController::NoteDone(const ClusterView& view, const Operator& op) {
   for (const PeerMove& m : Moves(op)) {
-    const TokenKey key{m.store, m.add};
-    Tokens tokens = TokensOf(view, key);
-    tokens.Take(Cost(op.region_size_mib), std::chrono::milliseconds(view.now_ms));
-    tokens_.insert_or_assign(key, tokens);
+    if (op.desc == kBalanceRegion) balancing_[{m.store, m.work}].last_done_ms = view.now_ms;
+    const StoreInfo* store = view.stores.Find(m.store);
+    if (store == nullptr) continue;
+    const int64_t mib = UnreportedMib(*store) + m.sign() * static_cast<int64_t>(op.region_size_mib);
+    unreported_[m.store] = {store->heartbeat_ms(), mib};
   }
+}
+
+int64_t OperatorController::UnreportedMib(const StoreInfo& store) const {
+  const auto it = unreported_.find(store.id());
+  const bool current = it != unreported_.end() && it->second.heartbeat_ms == store.heartbeat_ms();
+  return current ? it->second.mib : 0;
+}
+
+bool OperatorController::Balances(StoreId store, StoreWork work, int64_t since_ms) const {
+  const auto it = balancing_.find({store, work});
+  return it != balancing_.end() && (it->second.running > 0 || it->second.last_done_ms >= since_ms);
 }
 
 void OperatorController::Apply(const Operator& op, int sign) {
@@ -162,8 +173,9 @@ void OperatorController::Apply(const Operator& op, int sign) {
   }
   for (const PeerMove& m : Moves(op)) {
     Influence& i = influence_[m.store];
-    i.regions += m.add ? sign : -sign;
-    i.region_size_mib += (m.add ? size : -size) * sign;
+    i.regions += int64_t{m.sign()} * sign;
+    i.region_size_mib += size * m.sign() * sign;
+    if (op.desc == kBalanceRegion) balancing_[{m.store, m.work}].running += sign;
   }
 }
 
@@ -248,6 +260,7 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
     op.step_started_ms = view.now_ms;
   }
   if (op.finished()) {
+    NoteDone(view, op);
     End(it, OperatorStatus::kSuccess, view.now_ms, "");
     return false;
   }
@@ -264,7 +277,8 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
     return false;
   }
   if (op.passive) return false;
-  if (view.now_ms - op.step_started_ms > TimeoutMs(step, op.region_size_mib)) {
+  if (view.now_ms - op.step_started_ms > TimeoutMs(step, op.region_size_mib) &&
+      !MayBeCopying(view, step, region)) {
     End(it, OperatorStatus::kTimeout, view.now_ms, "timeout");
     return false;
   }
@@ -323,7 +337,9 @@ void OperatorController::Clear() {
   records_.clear();
   kinds_.clear();
   influence_.clear();
-  tokens_.clear();
+  unreported_.clear();
+  balancing_.clear();
+  limits_ = StoreLimits();
 }
 
 const Operator* OperatorController::Running(RegionId region) const {

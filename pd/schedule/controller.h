@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/token_bucket.h"
 #include "pd/schedule/observer.h"
 #include "pd/schedule/operator.h"
+#include "pd/schedule/store_limits.h"
 #include "pd/schedule/view.h"
 
 namespace tikv::pd {
@@ -21,6 +21,8 @@ struct Influence {
   int64_t region_size_mib = 0;
   int64_t regions = 0;
 };
+
+inline constexpr char kBalanceRegion[] = "balance-region";
 
 // At most one operator per region.  Pure: calls in, orders out.  Not thread-safe; Cluster guards
 // it.  Finished operators are remembered for ten minutes.
@@ -53,12 +55,30 @@ class OperatorController {
   // How many of the running operators are of this kind.
   size_t Count(uint32_t kind) const;
   const Influence& Of(StoreId store) const;
-  // Tokens left for one more peer on the store.
-  bool HasLimit(const ClusterView& view, StoreId store, bool add, uint64_t region_size_mib) const;
+  // Whether the store's limit has room for this work on the region.
+  bool HasLimit(const ClusterView& view, StoreId store, StoreWork work,
+                const RegionInfo& region) const {
+    return limits_.Allows(view, store, work, region.approximate_size_mib);
+  }
+  // The same for sending a copy of it.
+  bool CanSend(const ClusterView& view, const RegionInfo& region) const {
+    return HasLimit(view, StoreId(region.leader.store_id()), StoreWork::kSend, region);
+  }
+  // What the store has gained, less what it has lost, since it last reported its free space.
+  int64_t UnreportedMib(const StoreInfo& store) const;
+  // Whether balance-region is adding replicas to the store (kAdd) or removing some (kRemove), or
+  // has done so since `since_ms`.
+  bool Balances(StoreId store, StoreWork work, int64_t since_ms) const;
 
  private:
-  using Tokens = TokenBucket<std::chrono::milliseconds>;
-  using TokenKey = std::pair<StoreId, bool>;  // true: peers added.
+  struct Unreported {
+    int64_t heartbeat_ms = 0;  // Of the report that lacks it.
+    int64_t mib = 0;
+  };
+  struct Balancing {
+    int running = 0;
+    int64_t last_done_ms = INT64_MIN;
+  };
 
   absl::Status Admit(const ClusterView& view, const Operator& op) const;
   void Start(const ClusterView& view, Operator op);
@@ -66,8 +86,7 @@ class OperatorController {
   void End(std::map<RegionId, Operator>::iterator it, OperatorStatus status, int64_t now_ms,
            std::string why);
   void Apply(const Operator& op, int sign);
-  // A copy of the bucket, at the store's present limit.
-  Tokens TokensOf(const ClusterView& view, const TokenKey& key) const;
+  void NoteDone(const ClusterView& view, const Operator& op);
   void TakeTokens(const ClusterView& view, const Operator& op);
   absl::Status CheckLimits(const ClusterView& view, const Operator& op) const;
 
@@ -76,7 +95,9 @@ class OperatorController {
   std::deque<Operator> records_;      // The latest at the back.
   std::map<uint32_t, size_t> kinds_;  // How many are running, by their set of kinds.
   std::map<StoreId, Influence> influence_;
-  std::map<TokenKey, Tokens> tokens_;
+  std::map<StoreId, Unreported> unreported_;
+  std::map<std::pair<StoreId, StoreWork>, Balancing> balancing_;
+  StoreLimits limits_;
 };
 
 }  // namespace tikv::pd

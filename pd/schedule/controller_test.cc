@@ -69,6 +69,7 @@ TEST_F(Moving, ASoundVoterStaysUntilEnoughOthersFollow) {
 
 TEST_F(World, PriorityAndLimitsDecideWhoGetsIn) {
   AddStore(4);
+  config_.SetStoreLimit(StoreId(4), "add-peer", 15);
   RegionPtr r = Put(Region(1, {1, 2, 3}, 100));
   auto low = MoveLeader(View(), r, StoreId(2), "low", 0);
   auto high = MoveLeader(View(), r, StoreId(3), "high", 0);
@@ -87,6 +88,51 @@ TEST_F(World, PriorityAndLimitsDecideWhoGetsIn) {
   EXPECT_FALSE(controller_.Add(View(), *move2).ok()) << "15 per minute is one in four seconds";
   now_ms_ += 4'001;
   EXPECT_TRUE(controller_.Add(View(), *move2).ok());
+}
+
+TEST_F(World, CopiesAreLimitedByTheRatesOfTheSenderAndTheReceiver) {
+  for (const uint64_t store : {4, 5}) AddStore(store);
+  uint64_t last_region = 0;
+  const auto starts = [&](uint64_t leader, uint64_t to) {
+    const RegionPtr region = Put(Region(++last_region, {leader, 3}, 1000));
+    return controller_.Add(View(), *MovePeer(View(), region, StoreId(3), StoreId(to), "", 0)).ok();
+  };
+  EXPECT_TRUE(starts(1, 4));
+  EXPECT_FALSE(starts(2, 4));
+  EXPECT_FALSE(starts(1, 5));
+  EXPECT_TRUE(starts(2, 5)) << "the store that loses the replica has no work";
+
+  pdpb::RecordPair* rate = stores_.FindMutable(StoreId(5))->stats.add_op_latencies();
+  rate->set_key("snapshot-rate");
+  rate->set_value(50 << 20);
+  now_ms_ += 7'100;
+  EXPECT_FALSE(starts(1, 5));
+  EXPECT_TRUE(starts(1, 4));
+}
+
+TEST_F(World, ADeadStoresLimitDelaysNoRepair) {
+  config_.SetStoreLimit(StoreId(3), "", 0.001);
+  const RegionPtr region = Put(Region(1, {1, 2, 3}, 100));
+  AddStore(4);
+  ASSERT_TRUE(
+      controller_.Add(View(), *MovePeer(View(), region, StoreId(3), StoreId(4), "", 0)).ok());
+  EXPECT_FALSE(controller_.HasLimit(View(), StoreId(3), StoreWork::kRemove, *region));
+  now_ms_ += kDisconnectedMs + 1;
+  EXPECT_TRUE(controller_.HasLimit(View(), StoreId(3), StoreWork::kRemove, *region));
+}
+
+TEST_F(Moving, ACopyThatIsUnderWayDoesNotTimeOut) {
+  const std::shared_ptr<RegionInfo> joined = BeginMove();
+  joined->pending_peers = {*joined->PeerOn(StoreId(4))};
+  now_ms_ += 3'600'000;
+  StoreInfo* target = AddStore(4);
+  target->meta.set_last_heartbeat(now_ms_ * 1'000'000);
+  target->stats.set_receiving_snap_count(1);
+  pdpb::RegionHeartbeatResponse order;
+  EXPECT_TRUE(controller_.OnHeartbeat(View(), *joined, &order));
+  target->stats.set_receiving_snap_count(0);
+  EXPECT_FALSE(controller_.OnHeartbeat(View(), *joined, &order));
+  EXPECT_EQ(controller_.Latest(RegionId(1))->status, OperatorStatus::kTimeout);
 }
 
 TEST_F(World, FiltersKnowWhomToSpare) {

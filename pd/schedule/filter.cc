@@ -174,27 +174,60 @@ double LeaderScore(const ClusterView& view, const StoreInfo& store, double delta
   return (amount + delta) / std::max(store.leader_weight, 1e-6);
 }
 
-// The original's formula, version 2.  While a store has plenty of space its score is the size of
-// its regions, made steeper as space gets short, and prohibitive beyond the low-space mark.
-// Free space is levelled because near that mark regions would follow its noise to and fro.
-double RegionScore(const ClusterView& view, const StoreInfo& store, double delta) {
-  constexpr double kK = 1, kM = 256;
-  const double gib = 1024.0 * 1024 * 1024;
+// The original's formula, version 2, except that the reserve is relative also on small disks.
+// While a store has plenty of space its score is the size of its regions, made steeper as space
+// gets short, and prohibitive beyond the low-space mark.  Free space is levelled because near that
+// mark regions would follow its noise to and fro.  `delta` counts as if it did not compress.
+double RegionScore(const ClusterView& view, const StoreInfo& store, double delta,
+                   int64_t unreported_mib) {
+  constexpr double kGib = 1024.0 * 1024 * 1024, kSteepness = 256, kProhibitive = 1e10;
   const double size =
       std::max(0.0, static_cast<double>(view.regions.OfStore(store.id()).region_size_mib) + delta);
-  const double capacity = store.stats.capacity() / gib,
-               available = view.stores.LevelAvailable(store) / gib;
-  const double reserve = std::max(50.0, capacity * (1 - view.config.schedule().low_space_ratio));
   const double weight = std::max(store.region_weight, 1e-6);
-  if (available >= capacity || capacity < 1) return size / weight;
-  if (available > reserve) {
-    const double used = capacity - available + reserve - 1;
-    const double gap = std::log(capacity) - std::log(available - reserve + 1);
-    return (kK + (used > 0 ? kM * gap / used : 0)) * size / weight;
+  if (store.stats.capacity() == 0) return size / weight;
+  const double low_space_ratio = view.config.schedule().low_space_ratio;
+  const double capacity = static_cast<double>(store.stats.capacity()) / kGib;
+  const double reserve = capacity * (1 - low_space_ratio);
+  const double reported = view.stores.LevelAvailable(store) / kGib;
+  const double room = reported - reserve - (delta + static_cast<double>(unreported_mib)) / 1024;
+  const double free =
+      std::min(0.999, (std::max(0.0, room) + std::min(1.0, capacity / 256)) / capacity);
+  const double score = (1 - kSteepness / capacity * std::log(free) / (1 - free)) * size;
+  const bool spared = reported < reserve && !store.LowSpace(low_space_ratio, view.regions.size());
+  if (room >= 0 || reserve <= 0 || spared) return score / weight;
+  return (score - kProhibitive * room / reserve) / weight;
+}
+
+std::map<StoreId, double> FairSharesMib(const ClusterView& view) {
+  const ReplicationConfig& config = view.config.replication();
+  // With no more zones than replicas, no replica leaves its zone.
+  std::map<std::string_view, std::vector<const StoreInfo*>> zones;
+  std::vector<const StoreInfo*> all;
+  for (const auto& [id, store] : view.stores.all()) {
+    if (!store.up() || IsLost(view, store)) continue;
+    zones[config.location_labels.empty() ? "" : store.Label(config.location_labels[0])].push_back(
+        &store);
+    all.push_back(&store);
   }
-  return ((kK + kM * std::log(capacity) / capacity) * size +
-          1e10 * (reserve - available) / reserve) /
-         weight;
+  if (zones.size() > config.max_replicas) zones = {{"", all}};
+  const auto held = [&](const StoreInfo* store) {
+    return static_cast<double>(view.regions.OfStore(store->id()).region_size_mib);
+  };
+  const auto everything =
+      static_cast<double>(view.regions.average_size_mib() * view.regions.size());
+  std::map<StoreId, double> shares;
+  for (const auto& [zone, stores] : zones) {
+    double total = 0, room = 0;
+    for (const StoreInfo* store : stores) total += held(store);
+    const double mean = std::max(1.0, total / static_cast<double>(stores.size()));
+    for (const StoreInfo* store : stores) {
+      room += shares[store->id()] = mean / RegionScore(view, *store, mean - held(store));
+    }
+    for (const StoreInfo* store : stores) {
+      shares[store->id()] = std::min(everything, total * shares[store->id()] / room);
+    }
+  }
+  return shares;
 }
 
 }  // namespace tikv::pd

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,6 +54,11 @@ const metapb::Peer* BestLeader(const ClusterView& view, const RegionInfo& region
 
 // Scores that balancing compares; `delta` is added to what the store holds (MiB for regions).
 double LeaderScore(const ClusterView& view, const StoreInfo& store, double delta);
-double RegionScore(const ClusterView& view, const StoreInfo& store, double delta);
+// `unreported_mib`: what it holds already, but its report of free space does not show yet.
+double RegionScore(const ClusterView& view, const StoreInfo& store, double delta,
+                   int64_t unreported_mib = 0);
+// An estimate of what each live store holds once the regions are balanced.  It ignores placement
+// rules.
+std::map<StoreId, double> FairSharesMib(const ClusterView& view);
 
 }  // namespace tikv::pd

@@ -184,8 +184,9 @@ bool HotSearch::Possible(const RegionInfo& region, const LoadMove& move) const {
   return there == nullptr && here != nullptr && IsVoter(*here) && fit.HasExactVoters() &&
          size_mib <= view_.config.schedule().max_movable_hot_peer_size_mib &&
          RegionSourceObstacle(view_, from) == nullptr &&
-         running_.HasLimit(view_, move.from, false, size_mib) &&
-         running_.HasLimit(view_, move.to, true, size_mib) && fit.AllowsMove(move.from, to);
+         running_.HasLimit(view_, move.from, StoreWork::kRemove, region) &&
+         running_.HasLimit(view_, move.to, StoreWork::kAdd, region) &&
+         running_.CanSend(view_, region) && fit.AllowsMove(move.from, to);
 }
 
 std::optional<Operator> HotSearch::Build(const Candidate& candidate) const {

@@ -43,14 +43,6 @@ std::string TablePrefix(const ClusterView& view, const RegionInfo& region) {
   return key.starts_with('t') && key.size() >= kTableBytes ? key.substr(0, kTableBytes) : "";
 }
 
-// StoreStats has no field for a store's settings, so they travel among its named figures.
-uint64_t AnnouncedSetting(const StoreInfo& store, std::string_view name, uint64_t by_default) {
-  for (const pdpb::RecordPair& pair : store.stats.op_latencies()) {
-    if (pair.key() == name) return pair.value();
-  }
-  return by_default;
-}
-
 // Whether the merged region would stay clear of the size at which its stores split it.
 bool FitTogether(const ClusterView& view, const RegionInfo& source, const RegionInfo& target) {
   if (source.measured_bytes == 1) return true;  // It is empty.
@@ -62,9 +54,9 @@ bool FitTogether(const ClusterView& view, const RegionInfo& source, const Region
     const StoreInfo* store = view.stores.Find(StoreId(peer.store_id()));
     return store != nullptr &&
            fits(source.measured_bytes, target.measured_bytes,
-                AnnouncedSetting(*store, "region-max-size", 384 << 20)) &&
+                store->AnnouncedSetting("region-max-size", 384 << 20)) &&
            fits(source.approximate_keys, target.approximate_keys,
-                AnnouncedSetting(*store, "region-max-keys", 3'840'000));
+                store->AnnouncedSetting("region-max-keys", 3'840'000));
   });
 }
 
@@ -106,14 +98,14 @@ bool CanMoveTo(const ClusterView& view, const OperatorController& running, const
   const auto may_give = [&](const metapb::Peer& peer) {
     const StoreId id(peer.store_id());
     return target.PeerOn(id) != nullptr ||
-           (movable(peer) && running.HasLimit(view, id, false, source.approximate_size_mib));
+           (movable(peer) && running.HasLimit(view, id, StoreWork::kRemove, source));
   };
   const auto may_take = [&](const metapb::Peer& peer) {
     const StoreId id(peer.store_id());
     if (source.PeerOn(id) != nullptr) return true;
     const StoreInfo* store = view.stores.Find(id);
     return store != nullptr && movable(peer) && RegionTargetObstacle(view, *store) == nullptr &&
-           running.HasLimit(view, id, true, source.approximate_size_mib);
+           running.HasLimit(view, id, StoreWork::kAdd, source);
   };
   return std::ranges::all_of(source.meta.peers(), may_give) &&
          std::ranges::all_of(target.meta.peers(), may_take);

@@ -163,7 +163,9 @@ const StoreInfo* RuleChecker::FindTarget(const PlacementRule& rule, StoreId leav
   for (const auto& [id, s] : view_.stores.all()) {
     if (region_->PeerOn(s.id()) != nullptr || LastingTargetObstacle(view_, s) != nullptr) continue;
     if (!RuleAccepts(view_, rule, s)) continue;
-    const double room = -RegionScore(view_, s, 0);
+    const double room =
+        -RegionScore(view_, s, static_cast<double>(running_.Of(s.id()).region_size_mib),
+                     running_.UnreportedMib(s));
     if (best != nullptr && best_rank >= std::tuple(ideal, true, room)) continue;
     if (ReportsDamage(s, *region_) || (allowed && !allowed(s))) continue;
     const Isolation isolation = fit_.IsolationAt(rule, s, leaving);
@@ -179,7 +181,7 @@ const StoreInfo* RuleChecker::FindTarget(const PlacementRule& rule, StoreId leav
 
 bool RuleChecker::IsReady(const StoreInfo& target) const {
   return RegionTargetObstacle(view_, target) == nullptr &&
-         running_.HasLimit(view_, target.id(), true, region_->approximate_size_mib);
+         running_.HasLimit(view_, target.id(), StoreWork::kAdd, *region_);
 }
 
 bool RuleChecker::HasSpareStore(const Replica& replica) const {
@@ -207,14 +209,14 @@ RuleChecker::Result RuleChecker::AddSubstitute(const PlacementRule& rule, StoreI
 }
 
 RuleChecker::Result RuleChecker::Add(const PlacementRule& rule, const StoreInfo& store) const {
-  if (!IsReady(store)) return std::nullopt;
+  if (!IsReady(store) || !running_.CanSend(view_, *region_)) return std::nullopt;
   OperatorBuilder builder(view_, region_, "make-up-replica");
   rule.votes() ? builder.AddPeer(store.id()) : builder.AddLearnerPeer(store.id());
   return AsRepair(builder.Build(kOpRegion, fmt::format("add peer: store [{}]", store.meta.id())));
 }
 
 RuleChecker::Result RuleChecker::Move(StoreId from, const StoreInfo& to, std::string desc) const {
-  if (!IsReady(to)) return std::nullopt;
+  if (!IsReady(to) || !running_.CanSend(view_, *region_)) return std::nullopt;
   return AsRepair(MovePeer(view_, region_, from, to.id(), std::move(desc), kOpRegion));
 }
 
@@ -235,7 +237,7 @@ RuleChecker::Result RuleChecker::Replace(const Replica& replica, const std::stri
     return Remove(replica, "remove-extra-" + why + "-replica");
   }
   const StoreId from = replica.store_id;
-  if (!running_.HasLimit(view_, from, false, region_->approximate_size_mib)) return std::nullopt;
+  if (!running_.HasLimit(view_, from, StoreWork::kRemove, *region_)) return std::nullopt;
   // With no other peer to take over, the new one has to lead.
   const bool must_lead =
       from.value == region_->leader.store_id() && BestLeader(view_, *region_, nullptr) == nullptr;
@@ -259,7 +261,7 @@ RuleChecker::Result RuleChecker::ReplaceStandIn(const Replica& replica,
   };
   const StoreId from = replica.store_id;
   if (std::ranges::any_of(fit_.range().rules, can_be_filled) ||
-      !running_.HasLimit(view_, from, false, region_->approximate_size_mib)) {
+      !running_.HasLimit(view_, from, StoreWork::kRemove, *region_)) {
     return std::nullopt;
   }
   PlacementRule anywhere;

@@ -103,8 +103,11 @@ absl::Status CheckRemoveLimits(const ClusterView& view, const RegionInfo& region
                                const OperatorController& operators) {
   for (const StoreInfo* store : from.voters) {
     if (ListsStore(to.voters, store)) continue;
-    if (!operators.HasLimit(view, store->id(), false, region.approximate_size_mib)) {
+    if (!operators.HasLimit(view, store->id(), StoreWork::kRemove, region)) {
       return FailedPrecondition("the remove-peer limit of store {} is used up", store->meta.id());
+    }
+    if (!operators.CanSend(view, region)) {
+      return FailedPrecondition("store {} is sending snapshots at its limit", from.leader.value);
     }
   }
   return absl::OkStatus();

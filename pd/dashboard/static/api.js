@@ -12,7 +12,15 @@
  * @property {boolean} low_space
  * @property {number} leaders
  * @property {number} replicas
- * @property {?{done: number, left_seconds: ?number}} removal `done` is from 0 to 1.
+ * @property {?Progress} removal
+ * @property {?Progress} progress Of filling it, or of replacing its replicas because it is dead.
+ */
+
+/**
+ * @typedef {object} Progress
+ * @property {"preparing" | "removing" | "repairing"} action
+ * @property {number} done From 0 to 1.
+ * @property {?number} left_seconds
  */
 
 /**

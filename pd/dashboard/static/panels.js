@@ -102,13 +102,15 @@ export function storesPanel({ stores, zone_label }) {
  * @returns {Child[]}
  */
 export function workPanel({ stores, operators }) {
-  const removals = stores.flatMap(({ id, replicas, removal }) => {
-    if (!removal) return [];
-    const left = removal.left_seconds === null ? "" : `, ${duration(removal.left_seconds)} left`;
+  const tasks = stores.flatMap(({ id, replicas, removal, progress }) => {
+    const task = removal ?? progress;
+    if (!task) return [];
+    const left = task.left_seconds === null ? "" : `, ${duration(task.left_seconds)} left`;
+    const held = count(replicas, "replica");
     return [[
       `Store ${id}`,
-      noted("decommission", `${count(replicas, "replica")} to move`),
-      noted(bar(removal.done), `${Math.floor(100 * removal.done)}%${left}`),
+      task.action === "preparing" ? noted("fill", `${held} so far`) : noted(removal ? "decommission" : "repair", `${held} to move`),
+      noted(bar(task.done), `${Math.floor(100 * task.done)}%${left}`),
     ]];
   });
   const moves = operators.oldest.map((op) => [
@@ -116,8 +118,8 @@ export function workPanel({ stores, operators }) {
     noted(op.name, op.step),
     noted(bar(op.steps_done / op.steps), `step ${op.steps_done + 1} of ${op.steps}, ${duration(op.age_seconds)}`),
   ]);
-  if (removals.length + moves.length === 0) return [div("empty", "Nothing is being moved.")];
-  return [showing(moves.length, operators.count, "operator"), table(["Target", "Task", "Progress"], [...removals, ...moves])];
+  if (tasks.length + moves.length === 0) return [div("empty", "Nothing is being moved.")];
+  return [showing(moves.length, operators.count, "operator"), table(["Target", "Task", "Progress"], [...tasks, ...moves])];
 }
 
 /**

@@ -1,4 +1,6 @@
 // The run-time configuration.
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 
 #include "lib/base/status.h"
@@ -98,9 +100,31 @@ void NoteUnchangedKeys(Api& api, const std::string& section, const Json& body, b
   notes->insert(notes->end(), named.begin(), named.end());
 }
 
+// ?reset=KEY,KEY adds their defaults to the body.  False after a 400.
+bool AddDefaults(const CallPtr& call, Json* body) {
+  const std::vector<std::string> keys =
+      absl::StrSplit(call->Query("reset"), ',', absl::SkipEmpty());
+  for (const std::string& key : keys) {
+    if (ConfigKeys().Find(key) == nullptr) {
+      call->Message(fmt::format("cannot reset {}: there is no such key", key.substr(0, 128)), 400);
+      return false;
+    }
+    const std::string stored = Config::StoredKey(key);
+    const Json* value = &Config::Defaults();
+    for (const absl::string_view name : absl::StrSplit(stored, '.')) {
+      const auto member = value->find(std::string(name));
+      if ((value = member == value->end() ? nullptr : &*member) == nullptr) break;
+    }
+    if (!body->is_object()) continue;
+    if (stored == "label-property.reject-leader") body->emplace(stored, Json::array());
+    if (value != nullptr) body->emplace(stored, Json(*value));  // Other keys are not stored.
+  }
+  return true;
+}
+
 void Set(Api& api, const CallPtr& call) {
   auto body = call->Body(false);
-  if (!body || RefuseSchedulerList(call, *body)) return;
+  if (!body || !AddDefaults(call, &*body) || RefuseSchedulerList(call, *body)) return;
   // No part of the stored configuration, but of the original's.
   std::string log_level;
   if (auto it = body->find("log.level"); body->is_object() && it != body->end()) {

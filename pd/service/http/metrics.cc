@@ -145,7 +145,7 @@ void CollectHotspots(const ClusterState& state, metrics::Samples* out) {
 }
 
 // What the configuration allows, by the names that dashboards read.
-void CollectConfig(const ClusterState& s, metrics::Samples* out) {
+void CollectConfig(const ClusterState& s, const ClusterView& v, metrics::Samples* out) {
   const ScheduleConfig& c = s.config.schedule();
   auto status = [&](const char* type, double value) {
     out->AddGauge("pd_config_status", "Numeric configuration values.", {{"type", type}}, value);
@@ -179,11 +179,11 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
                 {{"type", "cluster" + std::to_string(s.meta.id())}}, 1);
   for (const auto& [id, store] : s.stores.all()) {
     if (store.removed()) continue;
-    const StoreLimit limit = c.LimitOf(store.id());
-    for (const auto& [type, rate] :
-         {std::pair("add-peer", limit.add_peer), std::pair("remove-peer", limit.remove_peer)}) {
+    for (const auto& [type, work] :
+         {std::pair("add-peer", StoreWork::kAdd), std::pair("remove-peer", StoreWork::kRemove)}) {
       out->AddGauge("pd_cluster_store_limit", "Store limits, in peers per minute.",
-                    {{"store", std::to_string(id)}, {"type", type}}, rate);
+                    {{"store", std::to_string(id)}, {"type", type}},
+                    ReplicasPerMinute(v, store, work));
     }
     for (const std::string& label : s.config.replication().location_labels) {
       const std::string_view value = store.Label(label);
@@ -212,15 +212,17 @@ void CollectIsolation(const ClusterState& s, metrics::Samples* out) {
   }
 }
 
-void CollectRemovals(const ClusterState& s, metrics::Samples* out) {
-  for (const auto& [id, history] : s.removals.all()) {
+void CollectProgress(const ClusterState& s, metrics::Samples* out) {
+  for (const auto& [id, history] : s.progress.all()) {
     const StoreInfo* store = s.stores.Find(StoreId(id));
     if (store == nullptr) continue;
     const Progress p = history.Now();
     const std::string number = std::to_string(id);
     auto gauge = [&](const char* name, double value) {
-      out->AddGauge(name, "Progress of moving data off a store that is being removed.",
-                    {{"address", store->meta.address()}, {"store", number}, {"action", "removing"}},
+      out->AddGauge(name, "Progress of filling, draining or repairing a store.",
+                    {{"address", store->meta.address()},
+                     {"store", number},
+                     {"action", std::string(p.action)}},
                     value);
     };
     gauge("pd_cluster_progress", p.done);
@@ -364,8 +366,8 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     status("storage_size", sums.used);
     CollectStores(s, v, out);
     CollectHotspots(s, out);
-    CollectRemovals(s, out);
-    CollectConfig(s, out);
+    CollectProgress(s, out);
+    CollectConfig(s, v, out);
     CollectRegionHealth(SummarizeHealth(s.regions, s.config.replication().location_labels), out);
     CollectIsolation(s, out);
     CollectRegions(s, out);

@@ -71,7 +71,14 @@ Json MetaJson(const metapb::Store& meta) {
   return out;
 }
 
-Json StoreJson(const ClusterView& view, const StoreInfo& s) {
+Json ProgressJson(const Progress& p) {
+  return {{"action", p.action},
+          {"progress", p.done},
+          {"current_speed", p.mib_per_second},
+          {"left_seconds", p.left_seconds}};
+}
+
+Json StoreJson(const ClusterState& state, const ClusterView& view, const StoreInfo& s) {
   Json store = MetaJson(s.meta);
   store["state_name"] = s.StateName(view.now_ms, view.config.schedule().max_store_down_ms);
 
@@ -97,6 +104,7 @@ Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   optional("slow_score", s.stats.slow_score());
   optional("sending_snap_count", s.stats.sending_snap_count());
   optional("receiving_snap_count", s.stats.receiving_snap_count());
+  if (const auto progress = state.progress.Of(s.id())) status["progress"] = ProgressJson(*progress);
   if (s.stats.is_busy()) status["is_busy"] = true;
   if (s.pause_leader_in) status["pause_leader_transfer_in"] = true;
   if (s.pause_leader_out) status["pause_leader_transfer_out"] = true;
@@ -116,7 +124,7 @@ Json StoreList(Api& api, F fits) {
   return api.cluster().ReadView([&](const ClusterState& state, const ClusterView& view) {
     Json list = Json::array();
     for (const auto& [id, s] : state.stores.all()) {
-      if (fits(s, view)) list.push_back(StoreJson(view, s));
+      if (fits(s, view)) list.push_back(StoreJson(state, view, s));
     }
     Json out = ObjectWithRoom(2);
     out["count"] = list.size();
@@ -169,7 +177,7 @@ void GetStore(Api& api, const CallPtr& call, uint64_t id) {
   auto found = api.cluster().ReadView(
       [&](const ClusterState& state, const ClusterView& view) -> absl::StatusOr<Json> {
         ASSIGN_OR_RETURN(const StoreInfo* s, state.stores.Get(StoreId(id)));
-        return StoreJson(view, *s);
+        return StoreJson(state, view, *s);
       });
   found.ok() ? call->Reply(*found) : call->Error(found.status());
 }
@@ -333,40 +341,63 @@ void SetAllLimits(Api& api, const CallPtr& call) {
       call->Then("The store's limit is updated."));
 }
 
-Json GetLimits(const ClusterState& s) {
-  Json out = Json::object();
-  for (const auto& [id, store] : s.stores.all()) {
-    if (store.removed()) continue;
-    const StoreLimit l = s.config.schedule().LimitOf(store.id());
-    out[std::to_string(id)] = {{"add-peer", l.add_peer}, {"remove-peer", l.remove_peer}};
-  }
-  return out;
+// Back to limits in bytes.  `only`: nullopt for all stores.
+void ResetLimits(Api& api, const CallPtr& call, std::optional<StoreId> only) {
+  const absl::Status found = api.cluster().Read([&](const ClusterState& s) {
+    return only ? s.stores.Get(*only).status() : absl::OkStatus();
+  });
+  if (!found.ok()) return call->Message(Message(found), 404);
+  api.cluster().settings().Change(
+      [&](Config& c) {
+        if (only) {
+          c.RemoveStoreLimit(*only);
+          return absl::OkStatus();
+        }
+        for (const auto& [id, limit] : std::map(c.schedule().store_limit)) {
+          c.RemoveStoreLimit(StoreId(id));
+        }
+        return c.Update({{"schedule.store-balance-rate", 0}});
+      },
+      call->Then("The store's limit is updated."));
+}
+
+void ResetLimit(Api& api, const CallPtr& call, uint64_t id) { ResetLimits(api, call, StoreId(id)); }
+
+void GetLimits(Api& api, const CallPtr& call) {
+  call->Reply(api.cluster().ReadView([](const ClusterState& s, const ClusterView& view) {
+    Json out = Json::object();
+    for (const auto& [id, store] : s.stores.all()) {
+      if (store.removed()) continue;
+      Json& limit = out[std::to_string(id)];
+      limit["add-peer"] = ReplicasPerMinute(view, store, StoreWork::kAdd);
+      limit["remove-peer"] = ReplicasPerMinute(view, store, StoreWork::kRemove);
+      if (!s.config.schedule().LimitOf(store.id()).add_peer) {
+        limit["bytes-per-second"] = SnapshotRate(store);
+      }
+    }
+    return out;
+  }));
 }
 
 void RemoveTombstones(Api& api, const CallPtr& call) {
   api.cluster().stores().ForgetTombstones(call->Then("Remove tombstone successfully."));
 }
 
-// Stores are taken into service at once, so that only removals have a progress.
 void GetProgress(Api& api, const CallPtr& call) {
   constexpr char kError[] = "[PD:progress:ErrProgressNotFound]no progress found for the ";
   const std::string id_text = call->Query("id"), action = call->Query("action");
-  auto json = [](const Progress& p, Json out) {
-    out["progress"] = p.done;
-    out["current_speed"] = p.mib_per_second;
-    out["left_seconds"] = p.left_seconds;
-    return out;
-  };
   if (!id_text.empty()) {
     auto id = call->Id(id_text);
     if (!id) return;
-    auto p = api.cluster().Read([&](const ClusterState& s) { return s.removals.Of(StoreId(*id)); });
-    if (p) return call->Reply(json(*p, {{"action", "removing"}, {"store_id", *id}}));
-    return call->Message(fmt::format("{}given store ID: {}", kError, *id), 404);
+    auto p = api.cluster().Read([&](const ClusterState& s) { return s.progress.Of(StoreId(*id)); });
+    if (!p) return call->Message(fmt::format("{}given store ID: {}", kError, *id), 404);
+    Json reply = ProgressJson(*p);
+    reply["store_id"] = *id;
+    return call->Reply(std::move(reply));
   }
   if (action.empty()) return call->Message("need query parameters", 400);
-  auto p = api.cluster().Read([&](const ClusterState& s) { return s.removals.Overall(); });
-  if (p && action == "removing") return call->Reply(json(*p, {{"action", action}}));
+  auto p = api.cluster().Read([&](const ClusterState& s) { return s.progress.Overall(action); });
+  if (p) return call->Reply(ProgressJson(*p));
   call->Message(fmt::format("{}action: {}", kError, action.substr(0, 64)), 404);
 }
 
@@ -395,8 +426,11 @@ void RegisterStoreRoutes(Api& api) {
   api.Route("GET", "stores", c, GetStores);
   api.Route("GET", "stores/check", c, CheckStores);
   api.Route("GET", "stores/progress", c, GetProgress);
-  api.Route("GET", "stores/limit", c, ShowState(GetLimits));
+  api.Route("GET", "stores/limit", c, GetLimits);
   api.Route("POST", "stores/limit", c, SetAllLimits);
+  api.Route("DELETE", "stores/limit", c,
+            [](Api& a, const CallPtr& call) { ResetLimits(a, call, std::nullopt); });
+  api.Route("DELETE", "store/{id}/limit", c, WithId(ResetLimit, /*typed=*/true));
   api.Route("DELETE", "stores/remove-tombstone", c, RemoveTombstones);
   api.Route("GET", "store/{id}", c, WithId(GetStore, /*typed=*/true));
   api.Route("DELETE", "store/{id}", c, WithId(DeleteStore, /*typed=*/true));
