@@ -2,7 +2,7 @@
 
 #include <absl/strings/numbers.h>
 
-#include "client/backup/parallel.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
 

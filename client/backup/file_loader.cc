@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "client/backup/manifest.h"
-#include "client/backup/parallel.h"
 #include "client/backup/regions.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"

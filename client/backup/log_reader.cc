@@ -1,6 +1,6 @@
 #include "client/backup/log_reader.h"
 
-#include "client/backup/parallel.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {

@@ -2,7 +2,7 @@
 
 #include <absl/strings/numbers.h>
 
-#include "client/backup/parallel.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/backup/manifest.h"
-#include "client/backup/parallel.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/boundaries.h"
 #include "lib/base/status.h"
 #include "proto/kvrpcpb_txn.pb.h"

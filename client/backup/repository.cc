@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "client/backup/parallel.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"

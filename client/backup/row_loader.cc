@@ -4,8 +4,8 @@
 #include <span>
 
 #include "client/backup/file_loader.h"
-#include "client/backup/parallel.h"
 #include "client/backup/regions.h"
+#include "client/ctl/parallel.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"

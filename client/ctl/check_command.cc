@@ -1,10 +1,14 @@
 #include "client/ctl/check_command.h"
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
+#include "client/ctl/parallel.h"
 #include "lib/base/bytes.h"
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/file_system.h"
 #include "lib/rpc/typed.h"
 #include "proto/extensions.pb.h"
 
@@ -13,6 +17,8 @@ namespace {
 
 using nlohmann::json;
 using replicapb::ReplicaChecksum;
+
+constexpr size_t kMostThreads = 256;
 
 uint64_t LeaderStoreOf(const json& region) {
   return NumberAt(MemberOf(region, "leader"), "store_id");
@@ -49,20 +55,24 @@ class Checker {
 
   absl::Status CheckAll() {
     ASSIGN_OR_RETURN(const json total, pd_.Read("/pd/api/v1/regions/count"));
-    std::string key;
-    std::chrono::steady_clock::time_point next_report;
+    ASSIGN_OR_RETURN(const json stores, pd_.Read("/pd/api/v1/stores"));
+    ASSIGN_OR_RETURN(const json cluster, pd_.Read("/pd/api/v1/cluster"));
+    total_ = NumberAt(total, "count");
+    cluster_id_ = NumberAt(cluster, "id");
+    // Long enough for the stores to end at about the same time.
+    const uint64_t page = std::clamp<uint64_t>(32 * NumberAt(stores, "count"), 32, 4096);
+    ASSIGN_OR_RETURN(std::string key, LoadCheckpoint());
     do {
-      if (const auto now = std::chrono::steady_clock::now(); now >= next_report) {
-        next_report = now + std::chrono::seconds(2);
-        progress_(fmt::format("{} of {} regions checked, {} problems", checked_,
-                              NumberAt(total, "count"), problems_.size()));
-      }
-      ASSIGN_OR_RETURN(key, CheckAt(key));
+      RETURN_IF_ERROR(SaveCheckpoint(key));
+      ASSIGN_OR_RETURN(key, CheckPage(key, page));
     } while (!key.empty());
-    return absl::OkStatus();
+    return command_.checkpoint.empty() ? absl::OkStatus() : files_.Remove(command_.checkpoint);
   }
 
-  RawOutput Report() const {
+  RawOutput Report() {
+    std::stable_sort(problems_.begin(), problems_.end(), [](const json& a, const json& b) {
+      return NumberAt(a, "region") < NumberAt(b, "region");
+    });
     const bool ok =
         std::ranges::all_of(problems_, [](const json& p) { return p.contains("repaired"); });
     if (command_.json)
@@ -70,9 +80,10 @@ class Checker {
               .done = ok};
     std::string text;
     for (const json& p : problems_) {
-      text += fmt::format("Region {}{}: {}{}\n", CellOf(p["region"]),
-                          p.contains("store") ? ", store " + CellOf(p["store"]) : "",
-                          CellOf(p["problem"]), p.contains("repaired") ? " (repaired)" : "");
+      text +=
+          fmt::format("Region {}{}: {}{}\n", CellOf(MemberOf(p, "region")),
+                      p.contains("store") ? ", store " + CellOf(p["store"]) : "",
+                      CellOf(MemberOf(p, "problem")), p.contains("repaired") ? " (repaired)" : "");
     }
     return {.text = text + fmt::format("Regions checked: {}. {}\n", checked_,
                                        ok ? "All replicas are equal."
@@ -82,6 +93,92 @@ class Checker {
 
  private:
   using Check = absl::StatusOr<replicapb::CheckResponse>;
+
+  // Returns where to go on.
+  absl::StatusOr<std::string> LoadCheckpoint() {
+    const std::string& path = command_.checkpoint;
+    if (path.empty() || !files_.Exists(path)) return "";
+    ASSIGN_OR_RETURN(const std::string text, ReadFile(&files_, path));
+    const json saved = json::parse(text, nullptr, /*allow_exceptions=*/false);
+    const std::optional<std::string> key = Unhex(TextAt(saved, "next_key"));
+    if (!key || !MemberOf(saved, "next_key").is_string() ||
+        !MemberOf(saved, "problems").is_array()) {
+      return InvalidArgument("{} exists, and is not a checkpoint of this command", path);
+    }
+    if (NumberAt(saved, "cluster_id") != cluster_id_) {
+      return InvalidArgument("{} is a checkpoint of another cluster", path);
+    }
+    checked_ = NumberAt(saved, "regions");
+    problems_ = MemberOf(saved, "problems");
+    progress_(fmt::format("resuming after {} regions", checked_));
+    return *key;
+  }
+
+  absl::Status SaveCheckpoint(const std::string& key) {
+    if (command_.checkpoint.empty()) return absl::OkStatus();
+    return WriteFileAtomic(&files_, command_.checkpoint,
+                           Indented({{"cluster_id", cluster_id_},
+                                     {"next_key", Hex(key)},
+                                     {"regions", checked_},
+                                     {"problems", problems_}}));
+  }
+
+  // Checks about `count` regions from `key` on, and returns where to go on.
+  absl::StatusOr<std::string> CheckPage(std::string key, uint64_t count) {
+    json page;
+    RETURN_IF_ERROR(RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(page, RegionsFrom(key, count));
+      return absl::OkStatus();
+    }));
+    std::map<uint64_t, std::vector<std::pair<std::string, std::string>>> by_leader;
+    for (const json& region : page) {
+      std::optional<std::string> end = Unhex(TextAt(region, "end_key"));
+      if (!end || (!end->empty() && *end <= key)) return Internal("PD lists regions out of order");
+      by_leader[LeaderStoreOf(region)].emplace_back(key, *end);
+      key = *std::move(end);
+    }
+    const auto check_store = [&](size_t i) -> absl::Status {
+      for (const auto& [start, end] :
+           std::next(by_leader.begin(), static_cast<ptrdiff_t>(i))->second) {
+        RETURN_IF_ERROR(CheckRange(start, end));
+      }
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(ParallelFor(by_leader.size(), kMostThreads, check_store));
+    return key;
+  }
+
+  absl::Status CheckRange(std::string key, const std::string& end) {
+    do {
+      ShowProgress();
+      ASSIGN_OR_RETURN(key, CheckAt(key));
+    } while (!key.empty() && (end.empty() || key < end));
+    return absl::OkStatus();
+  }
+
+  void ShowProgress() {
+    const MutexLock lock(&mutex_);
+    const auto now = std::chrono::steady_clock::now();
+    if (now < next_report_) return;
+    next_report_ = now + std::chrono::seconds(2);
+    progress_(
+        fmt::format("{} of {} regions checked, {} problems", checked_, total_, problems_.size()));
+  }
+
+  void AddProblem(json problem) {
+    const MutexLock lock(&mutex_);
+    problems_.push_back(std::move(problem));
+  }
+
+  absl::StatusOr<json> RegionsFrom(const std::string& key, uint64_t count) const {
+    ASSIGN_OR_RETURN(const json found,
+                     pd_.Read(fmt::format("/pd/api/v1/regions/key?format=hex&limit={}&key={}",
+                                          count, Hex(key))));
+    if (MemberOf(found, "regions").empty()) {
+      return Unavailable("PD knows no region at key {}", Hex(key));
+    }
+    return MemberOf(found, "regions");
+  }
 
   absl::StatusOr<json> RegionById(uint64_t id) const {
     ASSIGN_OR_RETURN(json region, pd_.Read(fmt::format("/pd/api/v1/region/id/{}", id)));
@@ -117,10 +214,8 @@ class Checker {
     json region;
     Check check;
     const absl::Status status = RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(const json found,
-                       pd_.Read("/pd/api/v1/regions/key?format=hex&limit=1&key=" + Hex(key)));
-      if (MemberOf(found, "regions").empty()) return Unavailable("PD knows no region there");
-      region = MemberOf(found, "regions").front();
+      ASSIGN_OR_RETURN(const json found, RegionsFrom(key, 1));
+      region = found.front();
       RETURN_IF_ERROR((check = AskLeader(region)).status());
       const bool covers =
           check->start_key() <= key && (check->end_key().empty() || key < check->end_key());
@@ -136,11 +231,14 @@ class Checker {
   absl::Status Record(uint64_t id, const Check& check) {
     if (absl::IsFailedPrecondition(check.status())) return check.status();  // It holds for all.
     if (!check.ok()) {
-      problems_.push_back(
+      AddProblem(
           {{"region", id}, {"problem", fmt::format("not checked: {}", Message(check.status()))}});
       return absl::OkStatus();
     }
-    ++checked_;
+    {
+      const MutexLock lock(&mutex_);
+      ++checked_;
+    }
     for (const ReplicaChecksum& replica : check->replicas()) {
       if (replica.verdict() == ReplicaChecksum::EQUAL) continue;
       const bool silent = replica.verdict() == ReplicaChecksum::NO_ANSWER;
@@ -155,7 +253,7 @@ class Checker {
         if (!repair.ok()) text += fmt::format("; the repair failed: {}", Message(repair));
       }
       problem["problem"] = text;
-      problems_.push_back(std::move(problem));
+      AddProblem(std::move(problem));
     }
     return absl::OkStatus();
   }
@@ -207,6 +305,10 @@ class Checker {
   rpc::ChannelPool& channels_;
   const CheckCommand& command_;
   const absl::FunctionRef<void(std::string_view)> progress_;
+  PosixFileSystem files_;
+  uint64_t total_ = 0, cluster_id_ = 0;
+  Mutex mutex_;  // Guards the rest while a page is being checked.
+  std::chrono::steady_clock::time_point next_report_;
   uint64_t checked_ = 0;
   json problems_ = json::array();
 };

@@ -8,6 +8,7 @@
 #include "client/ctl/pd_api.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/config/units.h"
 #include "protocol/key_kinds.h"
 
 namespace tikv::client {
@@ -35,6 +36,29 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
   return Unavailable("no PD member answers{}", errors);
 }
 
+std::optional<StoreProgress> ParseProgress(const json& progress) {
+  const json& done = MemberOf(progress, "progress");
+  const json& left = MemberOf(progress, "left_seconds");
+  if (!done.is_number()) return std::nullopt;
+  StoreProgress out{TextAt(progress, "action"), done.get<double>(), std::nullopt};
+  // Without a speed, PD gives the largest number there is.
+  if (left.is_number() && left >= 0 && left < 1e9) out.left_seconds = left.get<uint64_t>();
+  return out;
+}
+
+std::string DescribeProgress(uint64_t store, const StoreProgress& progress) {
+  const char* what = progress.action == "preparing" ? "is being filled"
+                     : progress.action == "removing"
+                         ? "is being drained"
+                         : "is down, and its replicas are being rebuilt";
+  const std::string left =
+      progress.left_seconds
+          ? config::FormatDuration(std::chrono::seconds(*progress.left_seconds)) + " left"
+          : "time left unknown";
+  return fmt::format("Store {} {}: {}%, {}\n", store, what, static_cast<int>(100 * progress.done),
+                     left);
+}
+
 StoreStatus ParseStore(const json& entry) {
   const json& store = MemberOf(entry, "store");
   const json& status = MemberOf(entry, "status");
@@ -45,7 +69,8 @@ StoreStatus ParseStore(const json& entry) {
           .leaders = NumberAt(status, "leader_count"),
           .regions = NumberAt(status, "region_count"),
           .used = TextAt(status, "used_size"),
-          .capacity = TextAt(status, "capacity")};
+          .capacity = TextAt(status, "capacity"),
+          .progress = ParseProgress(MemberOf(status, "progress"))};
 }
 
 std::vector<MemberStatus> ParseMembers(const json& reply, const json& health) {
@@ -141,6 +166,11 @@ std::string FormatTable(const ClusterStatus& status) {
                        m.healthy ? "healthy" : "unhealthy", m.url});
   }
   std::string text = Align(rows) + "\n" + Align(members);
+  std::string moves;
+  for (const StoreStatus& s : status.stores) {
+    if (s.progress) moves += DescribeProgress(s.id, *s.progress);
+  }
+  if (!moves.empty()) text += "\n" + moves;
   if (!status.key_kinds.empty()) {
     text += fmt::format("\nKinds of keys: {}\n", fmt::join(status.key_kinds, ", "));
   }
@@ -160,6 +190,11 @@ std::string FormatJson(const ClusterStatus& status) {
                              {"regions", s.regions},
                              {"size", s.used},
                              {"capacity", s.capacity}});
+    if (!s.progress) continue;
+    const std::optional<uint64_t>& left = s.progress->left_seconds;
+    out["stores"].back()["progress"] = {{"action", s.progress->action},
+                                        {"done", s.progress->done},
+                                        {"left_seconds", left ? json(*left) : json()}};
   }
   for (const MemberStatus& m : status.members) {
     out["members"].push_back(

@@ -5,12 +5,20 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/http/client.h"
 
 namespace tikv::client {
+
+// Data that is moving to or from a store.
+struct StoreProgress {
+  std::string action;  // PD's word: preparing, removing or repairing.
+  double done = 0;     // 0..1
+  std::optional<uint64_t> left_seconds;
+};
 
 // One store as PD's REST API shows it.
 struct StoreStatus {
@@ -21,6 +29,7 @@ struct StoreStatus {
   uint64_t leaders = 0;
   uint64_t regions = 0;
   std::string used, capacity;  // "1.5GiB"
+  std::optional<StoreProgress> progress = {};
 };
 
 // One PD member; without a name while it has never started.
@@ -58,8 +67,8 @@ absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
                                                          const std::vector<std::string>& endpoints,
                                                          std::string start, const std::string& end);
 
-// Columns: store, state, address, leaders, regions, size, capacity; then the members, the kinds of
-// keys and the warnings.
+// Columns: store, state, address, leaders, regions, size, capacity; then the members, the data that
+// is moving, the kinds of keys and the warnings.
 std::string FormatTable(const ClusterStatus& status);
 std::string FormatJson(const ClusterStatus& status);
 

@@ -29,6 +29,17 @@ TEST(ClusterStatus, TableShowsStoresAndMembers) {
   EXPECT_NE(table.find("(not started)"), std::string::npos) << table;
 }
 
+TEST(ClusterStatus, TableShowsDataThatIsMoving) {
+  ClusterStatus status;
+  status.stores.push_back({.id = 4, .progress = StoreProgress{"preparing", 0.425, 90}});
+  status.stores.push_back({.id = 5, .progress = StoreProgress{"removing", 0, std::nullopt}});
+  const std::string table = FormatTable(status);
+  EXPECT_TRUE(
+      table.ends_with("Store 4 is being filled: 42%, 1m30s left\n"
+                      "Store 5 is being drained: 0%, time left unknown\n"))
+      << table;
+}
+
 TEST(ClusterStatus, NobodyAnswers) {
   http::Client client;
   const auto status = FetchClusterStatus(&client, {"127.0.0.1:1"});

@@ -1,15 +1,20 @@
 #include "client/ctl/store_command.h"
 
 #include <nlohmann/json.hpp>
+#include <random>
 
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/raw_command.h"
 #include "lib/base/status.h"
+#include "lib/config/units.h"
+#include "lib/http/message.h"
 
 namespace tikv::client {
 namespace {
 
 using nlohmann::json;
+
+constexpr char kStopPath[] = "/pd/api/v1/stores/ok-to-stop";
 
 std::string StoreTable(const json& stores) {
   std::vector<std::vector<std::string>> rows;
@@ -51,10 +56,12 @@ absl::StatusOr<std::string> ShowLimits(const PdApi& pd, const StoreCommand& c) {
   ASSIGN_OR_RETURN(const json limits, pd.Read("/pd/api/v1/stores/limit"));
   if (c.json) return Indented(limits);
   std::vector<std::vector<std::string>> rows;
-  rows.push_back({"STORE", "ADD-PEER", "REMOVE-PEER"});
+  rows.push_back({"STORE", "ADD-PEER", "REMOVE-PEER", "COPIES"});
   for (const auto& store : limits.items()) {
+    const uint64_t bytes = NumberAt(store.value(), "bytes-per-second");
     rows.push_back({store.key(), CellOf(MemberOf(store.value(), "add-peer")),
-                    CellOf(MemberOf(store.value(), "remove-peer"))});
+                    CellOf(MemberOf(store.value(), "remove-peer")),
+                    bytes == 0 ? "-" : config::FormatSize({bytes}) + "/s"});
   }
   return Align(rows);
 }
@@ -73,12 +80,19 @@ absl::StatusOr<json> AskOkToStop(const PdApi& pd, const StopCommand& command) {
                       typed);
     ids += (ids.empty() ? "" : ",") + CellOf(MemberOf(MemberOf(*store, "store"), "id"));
   }
-  auto answer = pd.Read(fmt::format("/pd/api/v1/stores/ok-to-stop?ids={}&ignore-unreplicated={}",
-                                    ids, command.ignore_unreplicated));
-  const std::string_view error = Message(answer.status());
-  if (error.starts_with("PD answered 404"))
+  const std::string path =
+      fmt::format("{}?ids={}&ignore-unreplicated={}&holder={}", kStopPath, ids,
+                  command.ignore_unreplicated, http::PercentEncode(command.holder));
+  auto answer =
+      command.reserve_seconds == 0
+          ? pd.Read(path)
+          : pd.Call("POST", fmt::format("{}&ttl={}", path, command.reserve_seconds), nullptr);
+  if (PdAnswered(answer.status(), 404) || PdAnswered(answer.status(), 405))
     return FailedPrecondition("this PD is too old to answer: upgrade PD first");
-  return answer;
+  if (!PdAnswered(answer.status(), 409)) return answer;
+  ASSIGN_OR_RETURN(json reasons, pd.Read(path));
+  if (reasons.is_object()) reasons["ok"] = false;
+  return reasons;
 }
 
 std::string DescribeStop(const json& answer) {
@@ -90,6 +104,11 @@ std::string DescribeStop(const json& answer) {
     text += fmt::format("  region {}: {}\n", CellOf(MemberOf(region, "id")),
                         CellOf(MemberOf(region, "reason")));
   }
+  for (const json& other : MemberOf(answer, "reservations")) {
+    text += fmt::format("Store {} is reserved by {} for {} more seconds.\n",
+                        CellOf(MemberOf(other, "store")), CellOf(MemberOf(other, "holder")),
+                        CellOf(MemberOf(other, "left_seconds")));
+  }
   for (const json& store : MemberOf(answer, "unverified_stores")) {
     text += fmt::format(
         "Warning: store {} runs 0.1.0, whose leaders do not report every replica that is behind.\n",
@@ -100,16 +119,28 @@ std::string DescribeStop(const json& answer) {
 
 }  // namespace
 
-absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& command) {
+absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& typed) {
+  StopCommand command = typed;
+  if (command.reserve_seconds > 0 && command.holder.empty()) {
+    std::random_device random;
+    command.holder = fmt::format("tikv-ctl-{:08x}{:08x}", random(), random());
+  }
   absl::StatusOr<json> answer;
   const absl::Status safe =
       RetryWhileUnavailable(std::chrono::seconds(command.wait_seconds), [&]() -> absl::Status {
-        RETURN_IF_ERROR((answer = AskOkToStop(pd, command)).status());
+        answer = AskOkToStop(pd, command);
+        if (PdAnswered(answer.status(), 503)) return Unavailable("PD is busy");
+        RETURN_IF_ERROR(answer.status());
         return MemberOf(*answer, "ok") == true ? absl::OkStatus() : Unavailable("not yet");
       });
   RETURN_IF_ERROR(answer.status());
-  return RawOutput{.text = command.json ? Indented(*answer) : DescribeStop(*answer),
-                   .done = safe.ok()};
+  std::string text = DescribeStop(*answer);
+  if (safe.ok() && command.reserve_seconds > 0) {
+    (*answer)["holder"] = command.holder;
+    text += fmt::format("Reserved until the restart. To give up: tikv-ctl store release {}\n",
+                        command.holder);
+  }
+  return RawOutput{.text = command.json ? Indented(*answer) : text, .done = safe.ok()};
 }
 
 absl::StatusOr<std::string> RunStore(const PdApi& pd, const StoreCommand& c) {
@@ -136,6 +167,14 @@ absl::StatusOr<std::string> RunStore(const PdApi& pd, const StoreCommand& c) {
   if (c.verb == "weight") {
     return pd.Change("POST", one + "/weight",
                      {{"leader", c.leader_weight}, {"region", c.region_weight}}, c.json);
+  }
+  if (c.verb == "release") {
+    return pd.Change("DELETE",
+                     fmt::format("{}?holder={}", kStopPath, http::PercentEncode(c.holder)), nullptr,
+                     c.json);
+  }
+  if (c.verb == "reset-limit") {
+    return pd.Change("DELETE", (c.id == 0 ? all : one) + "/limit", nullptr, c.json);
   }
   if (c.rate < 0) return ShowLimits(pd, c);
   json limit = {{"rate", c.rate}};

@@ -46,6 +46,11 @@ void AddOkToStop(CLI::App* group, Common* common, absl::Status* result) {
   cmd->add_option("stores", c->stores, "IDs or addresses")->required()->delimiter(',');
   cmd->add_option("--wait", c->wait_seconds, "Keep asking for up to this many seconds")
       ->check(CLI::Range(0, 86'400));
+  cmd->add_option("--reserve", c->reserve_seconds,
+                  "Count the stores as stopped until they restart, for up to this many seconds")
+      ->check(CLI::Range(1, 86'400));
+  cmd->add_option("--holder", c->holder,
+                  "A name for the reservation, with which it can be renewed");
   cmd->add_flag("--ignore-unreplicated", c->ignore_unreplicated,
                 "Leave out regions with one or two voters, which can never spare one");
   cmd->footer(kCommonFooter);
@@ -62,7 +67,10 @@ void AddCheck(CLI::App& app, Common* common, absl::Status* result) {
   auto c = std::make_shared<CheckCommand>();
   CLI::App* cmd =
       app.add_subcommand("check", "Compare the replicas of each region while the cluster serves");
-  AddId(cmd, "--region", &c->region, "Only this region");
+  CLI::Option* region = AddId(cmd, "--region", &c->region, "Only this region");
+  cmd->add_option("--checkpoint", c->checkpoint,
+                  "Save the progress in this file, and resume from it if it exists")
+      ->excludes(region);
   CLI::Option* repair =
       cmd->add_flag("--repair", c->repair, "Replace a replica that differs from all the others");
   cmd->add_option("--wait", c->wait_seconds, "Seconds that each step of a repair may take")
@@ -151,6 +159,9 @@ void AddStore(CLI::App& app, Common* common, absl::Status* result) {
   verb("list", "List the stores")->add_flag("--all", c->all, "Include removed stores (tombstones)");
   of_store("show", "Show one store");
   AddOkToStop(group, common, result);
+  verb("release", "End the reservations that ok-to-stop has made for a holder")
+      ->add_option("holder", c->holder)
+      ->required();
   of_store("label", "Add or change labels")
       ->add_option("labels", c->labels, "KEY=VALUE ...")
       ->required();
@@ -168,6 +179,9 @@ void AddStore(CLI::App& app, Common* common, absl::Status* result) {
   limit->add_option("--type", c->limit_type, "Set it for one direction only")
       ->check(CLI::IsMember({"add-peer", "remove-peer"}))
       ->needs(rate);
+  AddId(
+      verb("reset-limit", "Remove the limits that were set, so that data moves as fast as it can"),
+      "--store", &c->id, "Only for this store");
   group->footer(
       "Examples:\n"
       "  tikv-ctl store label 4 zone=a host=n1\n"

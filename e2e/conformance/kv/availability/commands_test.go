@@ -2,9 +2,11 @@ package availability
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -58,6 +60,69 @@ func TestOkToStop(t *testing.T) {
 	c.start()
 	out, err = r.ctl("store ok-to-stop --wait 120", a.id)
 	require.NoError(t, err, out)
+}
+
+func TestOnlyOneCallerGetsAReservation(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, rigOptions{pd: noBalancing, stores: times(3, "")})
+	r.splitInto(4)
+	for _, n := range r.nodes {
+		r.awaitCtl(true, "Safe to stop", "store ok-to-stop", n.id)
+	}
+	winners := make(chan int, len(r.nodes))
+	var callers sync.WaitGroup
+	for i, n := range r.nodes {
+		callers.Go(func() {
+			if _, err := r.ctl("store ok-to-stop --reserve 3600 --wait 2", n.id); err == nil {
+				winners <- i
+			}
+		})
+	}
+	callers.Wait()
+	require.Len(t, winners, 1)
+	won := <-winners
+	a, b := r.nodes[won], r.nodes[(won+1)%3]
+	reserved := fmt.Sprintf("Store %d is reserved by tikv-ctl-", a.id)
+	r.awaitCtl(false, reserved, "store ok-to-stop", b.id)
+	r.awaitCtl(false, reserved, "store ok-to-stop --reserve 60", a.id)
+
+	a.Kill()
+	a.start()
+	r.awaitCtl(true, "Reserved", "store ok-to-stop --reserve 3600 --holder ann", b.id)
+	r.awaitCtl(true, "Reserved", "store ok-to-stop --reserve 3600 --holder ann", b.id)
+	r.awaitCtl(false, "reserved by ann", "store ok-to-stop", a.id)
+	r.awaitCtl(true, "", "store release ann")
+	r.awaitCtl(true, "Safe to stop", "store ok-to-stop", a.id)
+	for _, query := range []string{"holder=a&ttl=5", "ids=1&ttl=5", "ids=1&holder=a", "ids=1&holder=a%20b&ttl=5"} {
+		code, text := httpCall("POST", r.pd.addr+"/pd/api/v1/stores/ok-to-stop?"+query, "")
+		require.Equal(t, 400, code, "%s: %s", query, text)
+	}
+}
+
+func TestCheckResumesFromItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, rigOptions{pd: noBalancing, stores: times(3, "")})
+	for _, at := range []string{"f", "m"} {
+		require.NoError(t, r.cluster.Split(within(time.Minute), string(kvtest.EncodeBytes([]byte(at)))))
+	}
+	file := filepath.Join(t.TempDir(), "checkpoint")
+	r.awaitCtl(true, "Regions checked: 3.", "check --checkpoint", file)
+	require.NoFileExists(t, file)
+
+	var identity struct{ ID uint64 }
+	require.NoError(t, r.cluster.Admin("GET", "/pd/api/v1/cluster", "", &identity))
+	saved := func(id uint64) []byte {
+		return fmt.Appendf(nil, `{"cluster_id": %d, "next_key": "%x", "regions": 40, "problems": [{"region": 9, "problem": "earlier"}]}`,
+			id, kvtest.EncodeBytes([]byte("m")))
+	}
+	for want, content := range map[string][]byte{
+		"Region 9: earlier\nRegions checked: 41.": saved(identity.ID), "another cluster": saved(1), "not a checkpoint": []byte("notes"),
+	} {
+		require.NoError(t, os.WriteFile(file, content, 0o600))
+		out, err := r.ctl("check --checkpoint", file)
+		require.Error(t, err)
+		require.Contains(t, out, want)
+	}
 }
 
 // One store loses a key outside of Raft: first a follower, then the leader.

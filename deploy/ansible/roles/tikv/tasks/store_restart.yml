@@ -40,10 +40,23 @@
       retries: "{{ tikv_wait_seconds }}"
       delay: 1
 
+    # PD refuses this while somebody else may stop a store. Releases before 0.3.0 cannot reserve.
+    - name: Reserve the restart
+      ansible.builtin.uri:
+        url: >-
+          {{ tikv_api }}/stores/ok-to-stop?ids={{ tikv_store_id }}&ignore-unreplicated=true&ttl=300&holder=ansible-{{ tikv_store_id }}
+        method: POST
+        status_code: [200, 404, 405]
+      delegate_to: "{{ tikv_api_host }}"
+      register: tikv_reserved
+      until: tikv_reserved.status | default(0) in [200, 404, 405]
+      retries: "{{ tikv_wait_seconds }}"
+      delay: 1
+
     - name: Stop if the PD host was lost
       ansible.builtin.fail:
         msg: "{{ tikv_api_host }} became unreachable."
-      when: tikv_reply is unreachable or tikv_stop is unreachable
+      when: tikv_reply is unreachable or tikv_stop is unreachable or tikv_reserved is unreachable
 
     - name: Restart the store
       ansible.builtin.import_tasks: restart.yml
