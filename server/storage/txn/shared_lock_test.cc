@@ -192,7 +192,10 @@ TEST_F(SharedLockTest, OneResolveLockEndsSeveralHolders) {
   request.mutable_txn_infos(0)->set_status(20);
   EXPECT_FALSE(Call<ResolveLockResponse>(request).has_error());
   EXPECT_THAT(StartsOf(FirstLock()), ElementsAre(12));
-  EXPECT_EQ(Check(10, "k").commit_version(), 20);
+  CheckTxnStatusRequest of_secondary;
+  of_secondary.set_lock_ts(10);
+  of_secondary.set_primary_key("k");
+  EXPECT_EQ(Call<CheckTxnStatusResponse>(of_secondary).commit_version(), 20);
   EXPECT_TRUE(Commit(11, 21, "k").error().has_txn_lock_not_found());
 }
 
