@@ -164,7 +164,8 @@ func TestOneOfTwoWithAStartIsEndedByItsPrimaryAsPrinted(t *testing.T) {
 	start := n.shop.now()
 	require.Empty(t, n.careless.prewrite(start, time.Hour, []string{"a/\x01"}, canBePushed))
 	require.Empty(t, n.shop.prewrite(start, time.Hour, []string{"b/k"}, canBePushed))
-	n.awaits("locks --old", `(?s)a/\\x01.*b/k|b/k.*a/\\x01`)
+	n.awaits("locks --old", `a/\x01`)
+	n.awaits("locks --old", "b/k")
 	n.does(fmt.Sprintf(`locks --resolve %d --primary a/\x01`, start))
 	require.Equal(t, []int{0, 1}, []int{n.careless.locks(), n.shop.locks()})
 }
