@@ -52,6 +52,7 @@ nav:
       - Upgrading from 0.1.0: operate/upgrading-from-0.1.md
       - Restarts and slow stores: operate/availability.md
       - Clusters on Kubernetes: operate/kubernetes.md
+      - Nodes, autoscalers and meshes: operate/kubernetes-nodes.md
       - Volumes on Kubernetes: operate/kubernetes-volumes.md
       - Zones and data centers: operate/zones.md
       - Placement rules: operate/placement.md

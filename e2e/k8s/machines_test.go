@@ -51,9 +51,7 @@ func TestMachines(t *testing.T) {
 	load = startLoad(t, pdAddress, 30*time.Second)
 	k.leadOn(node)
 	member, err := k.podOn(node, "pd")
-	if err != nil {
-		t.Fatal(err)
-	}
+	k.check(err)
 	if err := node.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
@@ -65,8 +63,7 @@ func TestMachines(t *testing.T) {
 		return nil
 	})
 	load.progress(t)
-	k.usePlugin()
-	k.sh("kubectl tikv decommission " + member) // As docs/runbooks/PdMemberAway.md says.
+	k.sh("kubectl wait --for=delete --timeout=5m pdmember/" + member)
 	k.stores(3)
 	load.progress(t)
 

@@ -189,5 +189,18 @@ TEST(Parse, RefusesWhatIsNoObject) {
   EXPECT_FALSE(Claim::Parse(Json::parse(R"({"metadata": {}, "status": {"phase": 1}})")).ok());
 }
 
+TEST(PersistentVolumeTest, IsLocalOnlyIfItNamesOneNode) {
+  const auto node_of = [](const char* key, const std::vector<std::string>& values) {
+    Json volume = {{"metadata", {{"name", "pv"}, {"uid", "1"}}}};
+    volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0] = {
+        {"key", key}, {"operator", "In"}, {"values", values}};
+    return PersistentVolume::Parse(volume).value().node;
+  };
+  EXPECT_EQ(node_of("kubernetes.io/hostname", {"a"}), "a");
+  EXPECT_EQ(node_of("topology.topolvm.io/node", {"a"}), "a");
+  EXPECT_EQ(node_of("kubernetes.io/hostname", {"a", "b"}), "");
+  EXPECT_EQ(node_of("topology.kubernetes.io/zone", {"a"}), "");
+}
+
 }  // namespace
 }  // namespace tikv_operator::api

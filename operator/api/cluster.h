@@ -50,12 +50,28 @@ struct StoreGroupTemplate : GroupTemplate {
   friend bool operator==(const StoreGroupTemplate&, const StoreGroupTemplate&) = default;
 };
 
+// A service for SQL clients outside Kubernetes.
+struct SqlService {
+  std::string type = "LoadBalancer";
+  std::map<std::string, std::string> annotations;
+  std::vector<std::string> source_ranges;
+
+  template <class F>
+  void Fields(F& f) {
+    f("type", type);
+    f("annotations", annotations);
+    f("sourceRanges", source_ranges);
+  }
+  friend bool operator==(const SqlService&, const SqlService&) = default;
+};
+
 // TiDB servers, which keep no data of their own.
 struct TidbSpec {
   int64_t replicas = 2;
-  std::string image;  // Required: TiDB is not part of this project.
+  std::string image;  // The CRD has a default.
   std::string config;
   RawJson resources, pod;
+  std::optional<SqlService> external_service;
 
   Template AsTemplate() const {
     return {.image = image, .config = config, .resources = resources, .pod = pod};
@@ -67,8 +83,21 @@ struct TidbSpec {
     f("config", config);
     f("resources", resources);
     f("podTemplate", pod);
+    f("externalService", external_service);
   }
   friend bool operator==(const TidbSpec&, const TidbSpec&) = default;
+};
+
+// What the user adds to the metadata of some of the operator's objects.
+struct UserMetadata {
+  std::map<std::string, std::string> labels, annotations;
+
+  template <class F>
+  void Fields(F& f) {
+    f("labels", labels);
+    f("annotations", annotations);
+  }
+  friend bool operator==(const UserMetadata&, const UserMetadata&) = default;
 };
 
 // What becomes of the disks: "Delete" or "Retain".
@@ -97,17 +126,19 @@ struct TopologyLabel {
   friend bool operator==(const TopologyLabel&, const TopologyLabel&) = default;
 };
 
-// When a store that does not come back is replaced.
+// When instances are replaced without being asked.
 struct Failover {
   bool enabled = true;
   absl::Duration after = absl::Minutes(5);  // Past the time after which PD calls it down.
   bool repair_colocation = true;            // Replace instances that share a host or zone.
+  bool move_on_drain = false;               // Replace those with local volumes on a cordoned node.
 
   template <class F>
   void Fields(F& f) {
     f("enabled", enabled);
     f("after", after);
     f("repairColocation", repair_colocation);
+    f("moveOnDrain", move_on_drain);
   }
   friend bool operator==(const Failover&, const Failover&) = default;
 };
@@ -214,6 +245,7 @@ struct ClusterSpec {
   std::optional<ExternalAccess> external_access;
   bool arbitrary_uid = false;  // The platform chooses the pods' user and groups.
   std::vector<MaintenanceWindow> maintenance_windows;  // None: always.
+  std::optional<UserMetadata> claims, services;
   GroupTemplate pd;
   std::vector<StoreGroupTemplate> tikv;  // Empty: one group, "tikv", of three.
   std::optional<TidbSpec> tidb;
@@ -243,6 +275,8 @@ struct ClusterSpec {
     f("externalAccess", external_access);
     f("arbitraryUID", arbitrary_uid);
     f("maintenanceWindows", maintenance_windows);
+    f("claims", claims);
+    f("services", services);
     f("pd", pd);
     f("tikv", tikv);
     f("tidb", tidb);

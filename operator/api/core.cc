@@ -168,6 +168,29 @@ absl::StatusOr<Claim> Claim::Parse(const Json& object) {
   });
 }
 
+// A zone may have only one node too, but its volumes outlive that.  So the label's name decides.
+absl::StatusOr<PersistentVolume> PersistentVolume::Parse(const Json& object) {
+  const auto names_a_node = [](const std::string& key) {
+    return key == "metadata.name" || key.ends_with("/hostname") || key.ends_with("/node") ||
+           key.ends_with("/nodename") || key.ends_with("/nodeid");
+  };
+  const auto read = [&](const Reader& volume, PersistentVolume& out) {
+    const auto terms = volume["spec"]["nodeAffinity"]["required"].Items("nodeSelectorTerms");
+    if (terms.size() != 1) return;
+    for (const char* list : {"matchExpressions", "matchFields"}) {
+      for (const Reader& requirement : terms[0].Items(list)) {
+        const auto values = requirement.Get<std::vector<std::string>>("values");
+        const std::string key = requirement.Get("key");
+        if (!names_a_node(key) || requirement.Get("operator") != "In" || values.size() != 1)
+          continue;
+        out.node_label = key;
+        out.node = values[0];
+      }
+    }
+  };
+  return ParseObject<PersistentVolume>(object, read);
+}
+
 absl::StatusOr<ConfigMap> ConfigMap::Parse(const Json& object) {
   return ParseObject<ConfigMap>(
       object, [](const Reader& map, ConfigMap& out) { map("data", out.spec.data); });

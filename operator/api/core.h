@@ -50,6 +50,17 @@ struct Claim {
   static absl::StatusOr<Claim> Parse(const Json& object);
 };
 
+// What a claim is bound to.
+struct PersistentVolume {
+  static constexpr const Resource& kResource = kVolumes;
+  Meta meta;
+  // Of a local volume: its only node has this label, or this value as its name.
+  std::string node_label, node;
+
+  bool local() const { return !node.empty(); }
+  static absl::StatusOr<PersistentVolume> Parse(const Json& object);
+};
+
 // Configuration files.
 struct ConfigMap {
   static constexpr const Resource& kResource = kConfigMaps;

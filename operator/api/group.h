@@ -82,6 +82,7 @@ struct GroupStatus {
   std::string selector;       // Of its pods, for whoever scales it.
   std::string leader;         // PD only: the member that leads.
   LiveConfig config;          // PD only: the settings that its members share.
+  std::vector<std::string> shared_keys;  // PD only: those of them that the operator has set.
   int64_t observed_generation = 0;
 
   template <class F>
@@ -94,6 +95,7 @@ struct GroupStatus {
     f("selector", selector);
     f("leader", leader);
     f("config", config);
+    f("sharedKeys", shared_keys);
     f("observedGeneration", observed_generation);
   }
   friend bool operator==(const GroupStatus&, const GroupStatus&) = default;
@@ -109,14 +111,15 @@ using TiKVGroup = Custom<kTiKVGroups, GroupSpec, GroupStatus>;
 //   Scaled     there are more than wanted
 //   Requested  by annotation
 //   AtPd       somebody told PD to remove it
-//   Dead       its store was away for too long
+//   Dead       it was away for too long
+//   Drained    its volume is local, and its node is about to be emptied
 //   DataLost   its disk is gone
 //   Colocated  it shares a host or zone with too many others
 //   VolumeDeleted  its claim is being deleted, and lasts only as long as its pod
 //   Superseded     another PD member was forced to go on alone
 // All but the last two may yet stay, as long as PD has not removed it.
 constexpr char kScaled[] = "Scaled", kRequested[] = "Requested", kAtPd[] = "AtPd", kDead[] = "Dead",
-               kDataLost[] = "DataLost", kColocated[] = "Colocated",
+               kDataLost[] = "DataLost", kColocated[] = "Colocated", kDrained[] = "Drained",
                kVolumeDeleted[] = "VolumeDeleted", kSuperseded[] = "Superseded";
 
 // What is wanted of an instance, be it a member or a store.
@@ -239,6 +242,7 @@ struct StoreStatus : InstanceStatus {
   std::optional<Eviction> eviction;
   std::optional<Drain> drain;
   std::optional<Removal> removal;
+  std::string progress;  // For people: "filling 40%, 12m left".
 
   template <class F>
   void Fields(F& f) {
@@ -249,6 +253,7 @@ struct StoreStatus : InstanceStatus {
     f("eviction", eviction);
     f("drain", drain);
     f("removal", removal);
+    f("progress", progress);
   }
   friend bool operator==(const StoreStatus&, const StoreStatus&) = default;
 };

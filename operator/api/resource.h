@@ -29,6 +29,7 @@ inline constexpr Resource kTikvBackupSchedules{kGroupVersion, "TikvBackupSchedul
 inline constexpr Resource kTikvTenants{kGroupVersion, "TikvTenant", "tikvtenants"};
 inline constexpr Resource kPods{"v1", "Pod", "pods"};
 inline constexpr Resource kClaims{"v1", "PersistentVolumeClaim", "persistentvolumeclaims"};
+inline constexpr Resource kVolumes{"v1", "PersistentVolume", "persistentvolumes", false};
 inline constexpr Resource kConfigMaps{"v1", "ConfigMap", "configmaps"};
 inline constexpr Resource kSecrets{"v1", "Secret", "secrets"};
 inline constexpr Resource kServices{"v1", "Service", "services"};

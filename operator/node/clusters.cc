@@ -60,9 +60,14 @@ std::string EditsOf(const api::TikvCluster& cluster) {
                                   cluster.status.rollout.accepted));
 }
 
+bool IsRunningPd(const api::Pod& pod) {
+  return pod.meta.Label(api::kComponentLabel) == spec::kPd && (pod.runs || pod.ready);
+}
+bool IsServingPd(const api::Pod& pod) { return IsRunningPd(pod) && (pod.serves || pod.ready); }
+
 pdapi::Extras ExtrasFor(const reconcile::Observed& seen) {
   const auto has_keyspace = [](const api::TikvTenant& t) { return !t.spec.keyspace.empty(); };
-  return {.rules = reconcile::ManagesRules(seen.cluster),
+  return {.rules = reconcile::NeedsToSeeRules(seen.cluster),
           .keyspaces = std::ranges::any_of(seen.tenants, has_keyspace)};
 }
 
@@ -92,7 +97,8 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   Memory& memory = MemoryOf(cluster);
   memory.job_logs.Read(ports_.client, ports_.clock, &seen);
   LookAtSecrets(&memory, &seen);
-  LookAtPd(&memory, &seen);
+  LookAtVolumes(&memory, &seen);
+  if (!LookAtPd(cluster, &memory, &seen)) return {};
   seen.crds_outdated = memory.crds_outdated;
   seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});
@@ -106,6 +112,7 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   const reconcile::Plan plan = reconcile::Reconcile(seen);
   kube::Outcome outcome;
   if (plan.again) outcome.again = absl::ToChronoNanoseconds(*plan.again);
+  if (!seen.pd && std::ranges::any_of(seen.pods, IsServingPd)) outcome.again = kPictureLasts;
   for (const reconcile::Task& task : plan.tasks) {
     const absl::Status status = Carry(seen.cluster, task, &memory);
     if (absl::IsCancelled(status)) return {absl::OkStatus(), std::chrono::seconds(1)};
@@ -186,30 +193,66 @@ absl::StatusOr<PdPort*> Clusters::Reach(const api::TikvCluster& cluster,
   return tikv::NotFound("{}", memory.tls_error);
 }
 
-void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
-  const absl::StatusOr<PdPort*> port = Reach(seen->cluster, *memory);
-  if (!port.ok()) {
-    seen->pd_error = tikv::Message(port.status());
-    return;
+// An operator that is confined to namespaces, or whose chart is older, may not read them.
+void Clusters::LookAtVolumes(Memory* memory, reconcile::Observed* seen) const {
+  const tikv::MonotonicTime now = ports_.clock->Now();
+  for (const api::Claim& claim : seen->claims) {
+    if (const auto known = memory->volumes.find(claim.volume); known != memory->volumes.end()) {
+      seen->volumes.insert(*known);
+    } else if (claim.phase == "Bound" && !claim.volume.empty() &&
+               now >= memory->volumes_refused_until) {
+      const absl::StatusOr<api::Json> object =
+          ports_.client->Get({&api::kVolumes, "", claim.volume});
+      const auto volume = object.ok() ? api::PersistentVolume::Parse(*object) : object.status();
+      if (volume.ok()) seen->volumes[claim.volume] = *volume;
+      if (!volume.ok()) memory->volumes_refused_until = now + std::chrono::minutes(1);
+    }
   }
-  if (seen->pods.empty()) {
-    seen->pd_error = "no pod is running";
-    return;
+  memory->volumes = seen->volumes;
+}
+
+// A cluster whose PD has failed goes on without it, and learns of its return in the background.
+std::optional<PdLook::Result> Clusters::AskPd(const std::string& cluster, PdPort* port,
+                                              Memory* memory) const {
+  if (ports_.pd_pool == nullptr) return port->Look(memory->pd_address, memory->extras);
+  if (memory->look == nullptr) {
+    memory->look = std::make_unique<PdLook>(
+        ports_.pd_pool,
+        [port, owner = memory->secure_pd, address = memory->pd_address, extras = memory->extras] {
+          return port->Look(address, extras);
+        },
+        [this, cluster] { ports_.wake(cluster); });
+  }
+  std::optional<PdLook::Result> result =
+      memory->look->Await(std::chrono::milliseconds(memory->pd_error.empty() ? 100 : 10));
+  if (result) memory->look.reset();
+  return result;
+}
+
+bool Clusters::LookAtPd(const std::string& cluster, Memory* memory,
+                        reconcile::Observed* seen) const {
+  const absl::StatusOr<PdPort*> port = Reach(seen->cluster, *memory);
+  if (!port.ok() || std::ranges::none_of(seen->pods, IsRunningPd)) {
+    seen->pd_error = port.ok() ? "no pod of PD is running" : tikv::Message(port.status());
+    memory->look.reset();  // What it finds would be outdated by the time that it is used.
+    return true;
   }
   memory->pd_address = AddressOfPd(*seen);
   const tikv::MonotonicTime now = ports_.clock->Now();
   const pdapi::Extras extras = ExtrasFor(*seen);
   if (now - memory->looked_at >= kPictureLasts || !memory->pd || memory->extras != extras) {
-    absl::StatusOr<pdapi::Picture> picture = (*port)->Look(memory->pd_address, extras);
-    memory->extras = extras;
-    memory->looked_at = now;
-    memory->pd_error = picture.ok() ? "" : std::string(tikv::Message(picture.status()));
+    if (memory->look == nullptr) memory->extras = extras;
     memory->pd.reset();
-    if (picture.ok()) memory->pd = *std::move(picture);
+    std::optional<PdLook::Result> picture = AskPd(cluster, *port, memory);
+    if (!picture && memory->pd_error.empty()) return false;
+    memory->looked_at = now;
+    if (picture) memory->pd_error = tikv::Message(picture->status());
+    if (picture && picture->ok()) memory->pd = **std::move(picture);
   }
   seen->pd = memory->pd;
   seen->pd_error = memory->pd_error;
-  seen->now = absl::FromUnixNanos(ports_.clock->Wall().nanos);  // Asking may have taken seconds.
+  seen->now = absl::FromUnixNanos(ports_.clock->Wall().nanos);  // Asking may have taken a while.
+  return true;
 }
 
 absl::Status Clusters::Wrote(const std::string& cluster, const api::Ref& ref,

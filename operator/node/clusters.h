@@ -13,6 +13,7 @@
 #include "operator/node/cache.h"
 #include "operator/node/dependencies.h"
 #include "operator/node/job_logs.h"
+#include "operator/node/pd_look.h"
 #include "operator/node/tenant_secrets.h"
 #include "operator/node/x509.h"
 
@@ -48,6 +49,9 @@ struct ClusterPorts {
   std::function<bool()> may_write;  // Whether this replica leads; asked before every action.
   tikv::log::Logger log;
   bool allow_privileged_pods = false;
+  // Where PD is asked; it is stopped before Clusters goes.  If null, each pass waits for PD itself.
+  tikv::TaskRunner* pd_pool = nullptr;
+  std::function<void(const std::string& cluster)> wake;  // Asks for a pass, from that pool.
 };
 
 // Carries out what reconcile::Reconcile decides.  Thread-safe for different clusters.
@@ -69,7 +73,7 @@ class Clusters {
     std::vector<reconcile::Configured> configured;
     JobLogs job_logs;
     std::optional<Credentials> credentials;
-    std::unique_ptr<PdPort> secure_pd;  // With those.
+    std::shared_ptr<PdPort> secure_pd;  // With those.
     tikv::MonotonicTime read_at;        // When the secrets were.
     std::string read_for;               // The version of the TikvCluster at that time.
     std::string tls_error;              // What was wrong with them.
@@ -77,6 +81,9 @@ class Clusters {
     TenantSecrets tenant_secrets;
     Dependencies dependencies;
     bool crds_outdated = false;
+    std::map<std::string, api::PersistentVolume> volumes;  // Their nodes never change.
+    tikv::MonotonicTime volumes_refused_until;
+    std::unique_ptr<PdLook> look;  // Under way.
   };
   Memory& MemoryOf(const std::string& cluster);
   kube::Outcome Forget(const std::string& cluster);
@@ -84,7 +91,11 @@ class Clusters {
   void RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const;
   // The way to the cluster's PD and stores; what the secret lacks when there is none.
   absl::StatusOr<PdPort*> Reach(const api::TikvCluster& cluster, const Memory& memory) const;
-  void LookAtPd(Memory* memory, reconcile::Observed* seen) const;
+  void LookAtVolumes(Memory* memory, reconcile::Observed* seen) const;
+  // False if the pass has to wait for the answer, which then wakes the cluster.
+  bool LookAtPd(const std::string& cluster, Memory* memory, reconcile::Observed* seen) const;
+  std::optional<PdLook::Result> AskPd(const std::string& cluster, PdPort* port,
+                                      Memory* memory) const;
   // Ends at the first action that fails, and notes that in `memory`.
   absl::Status Carry(const api::TikvCluster& owner, const reconcile::Task& task, Memory* memory);
   absl::Status Carry(const api::TikvCluster& owner, const reconcile::Action& action,

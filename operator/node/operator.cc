@@ -106,6 +106,7 @@ struct Operator {
   tikv::ThreadExecutor lease_strand{{.name = "lease"}, &clock};
   tikv::ThreadExecutor events_strand{{.name = "events", .max_queued = 1000}, &clock};
   tikv::ThreadPool workers{{.name = "pass", .threads = static_cast<size_t>(options.workers)}};
+  tikv::ThreadPool pd_pool{{.name = "pd", .threads = 256}};  // One for each PD that hangs.
 
   std::unique_ptr<kube::EventRecorder> events;
   std::unique_ptr<kube::Controller> controller;
@@ -171,7 +172,8 @@ Scope Operator::MakeScope(const std::string& ns) {
   scope.clusters = std::make_unique<Clusters>(ClusterPorts{
       scope.cache.get(), client, events.get(), &pds,
       [this](const Credentials& who) { return std::make_unique<HttpPds>(&clock, who); }, &clock,
-      [this] { return IsLeader(); }, log, options.allow_privileged_pods});
+      [this] { return IsLeader(); }, log, options.allow_privileged_pods, &pd_pool,
+      [this](const std::string& cluster) { controller->Add(cluster, kube::Lane::kSoon); }});
   return scope;
 }
 
@@ -255,6 +257,7 @@ void Operator::Stop() {
   Drain(&lease_strand, std::chrono::seconds(5));
   if (server != nullptr) server->Stop();
   workers.Stop();
+  pd_pool.Stop();
   lease_strand.Stop();
   events_strand.Stop();
   strand.Stop();

@@ -33,6 +33,13 @@ Request ToRequest(const EvictLeaders& c) {
 Request ToRequest(const StopEvicting& c) {
   return {"DELETE", fmt::format("schedulers/{}-{}", kEvictLeaders, c.store), nullptr, 404};
 }
+Request ToRequest(const ReserveStop& c) {
+  return {
+      "POST",
+      fmt::format("stores/ok-to-stop?ids={0}&ignore-unreplicated=true&ttl=300&holder=operator-{0}",
+                  c.store),
+      nullptr, 405};
+}
 Request ToRequest(const RemoveStore& c) {
   return {"DELETE", fmt::format("store/{}", c.store), nullptr, 410};
 }
@@ -172,7 +179,8 @@ class PictureReader {
     bool all_up = true;
     for (const Store& store : picture_.stores) {
       all_up &= store.state == "Up" || store.state == "Tombstone";
-      if (store.state != "Offline") continue;
+      // Before 0.3.0, the list of stores lacked it.
+      if (store.state != "Offline" || picture_.progress.contains(store.id)) continue;
       RETURN_IF_ERROR(GetIfThere(fmt::format("stores/progress?id={}", store.id),
                                  std::bind_front(ReadProgress, store.id)));
     }
@@ -215,6 +223,10 @@ absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& cal
   const Request request = std::visit([](const auto& c) { return ToRequest(c); }, call);
   ASSIGN_OR_RETURN(const Response response, Send(http, pd, request));
   if (response.status == 200 || response.status == request.also_good) return absl::OkStatus();
+  if (std::holds_alternative<ReserveStop>(call)) {
+    if (response.status == 404) return absl::OkStatus();  // Like 405: PD is too old to reserve.
+    return tikv::Aborted("{}", tikv::Message(Refusal(request, response)));
+  }
   return Refusal(request, response);
 }
 

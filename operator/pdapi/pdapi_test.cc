@@ -130,7 +130,7 @@ TEST_F(PdApi, SeesStores) {
   EXPECT_EQ(store.available_bytes, 3 << 29);
   EXPECT_EQ(store.leaders, 3);
   EXPECT_THAT(picture->evicting, ElementsAre(5));
-  EXPECT_EQ(picture->removals.at(5).left_seconds, 90);
+  EXPECT_EQ(picture->progress.at(5).left_seconds, 90);
 }
 
 TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
@@ -239,6 +239,9 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
            Case{SetLabels{4, {{"zone", "a"}}}, "POST store/4/label", R"({"zone":"a"})", 200},
            Case{RemoveMember{9}, "DELETE members/id/9", "", 200},
            Case{TransferLeader{"b"}, "POST leader/transfer/b", "", 200},
+           Case{ReserveStop{4},
+                "POST stores/ok-to-stop?ids=4&ignore-unreplicated=true&ttl=300&holder=operator-4",
+                "", 405},
            Case{BeginMaintenance{{"a", "b"}}, "PUT v2/maintenance/a/b", "", 404},
            Case{EndMaintenance{{"a", "b"}}, "DELETE v2/maintenance/a/b", "", 404},
            Case{SetRules{{"g", 1, true}}, "POST config/placement-rule/g",

@@ -21,6 +21,9 @@ struct Describer {
     return "SetGcLifetime to " + absl::FormatDuration(c.lifetime);
   }
   std::string operator()(const SetRules& c) const { return "SetRules " + c.bundle.group; }
+  std::string operator()(const ReserveStop& c) const {
+    return fmt::format("ReserveStop {}", c.store);
+  }
   std::string operator()(const DeleteRules& c) const { return "DeleteRules " + c.group; }
   std::string operator()(const BeginMaintenance& c) const {
     return "BeginMaintenance " + c.task.id;

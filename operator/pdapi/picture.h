@@ -41,6 +41,13 @@ struct Disk {
 };
 constexpr char kDataDisk[] = "data", kRaftLogDisk[] = "raft";
 
+// How far a store has been filled, drained or repaired.
+struct Progress {
+  double done = 0;  // 0..1
+  double left_seconds = 0;
+  std::string action = "removing";  // Or "preparing" or "repairing".
+};
+
 // A store that PD knows.
 struct Store {
   uint64_t id = 0;
@@ -52,12 +59,6 @@ struct Store {
   int64_t last_heartbeat_s = 0;       // Unix time; 0: never.
   bool busy = false;                  // It refuses requests.
   std::map<std::string, Disk> disks;  // Those that it has reported.
-};
-
-// How far a store is with giving its data away.
-struct Progress {
-  double done = 0;  // 0..1
-  double left_seconds = 0;
 };
 
 // Work that somebody has announced: only one at a time may take stores down on purpose.
@@ -100,7 +101,7 @@ struct Picture {
   std::vector<Member> members;
   std::vector<Store> stores;    // Removed ones, too, until PD forgets them.
   std::set<uint64_t> evicting;  // Stores that leaders are being moved off.
-  std::map<uint64_t, Progress> removals;
+  std::map<uint64_t, Progress> progress;
   std::map<uint64_t, int64_t> down_peers;  // By store: regions with a replica there that is down.
   std::optional<RegionHealth> health;      // Older PDs do not report it.
   int64_t cluster_format = 0;              // 0: this PD keeps none.
@@ -134,6 +135,11 @@ struct EvictLeaders {
 };
 // Lets them come back.
 struct StopEvicting {
+  uint64_t store = 0;
+};
+// Keeps others from stopping stores that share regions with this one, until it has restarted.
+// Aborted if it may not stop.
+struct ReserveStop {
   uint64_t store = 0;
 };
 // Has the store's data moved to others; then it is removed for good.
@@ -191,9 +197,9 @@ struct EndMaintenance {
 
 // One request.  Asking again for what is so already is no error, but for RemoveMember,
 // BeginMaintenance and CreateKeyspace.
-using Call = std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels,
-                          RemoveMember, TransferLeader, SetReplication, SetGcLifetime, SetRules,
-                          DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog,
+using Call = std::variant<EvictLeaders, StopEvicting, ReserveStop, RemoveStore, KeepStore,
+                          SetLabels, RemoveMember, TransferLeader, SetReplication, SetGcLifetime,
+                          SetRules, DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog,
                           SetAccessMode, SetGrant, RevokeGrant, CreateKeyspace, DeleteKeyspace>;
 
 // "EvictLeaders 4", for logs.

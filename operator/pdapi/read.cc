@@ -94,6 +94,11 @@ void ReadConfig(const Reader& answer, Picture* picture) {
 void ReadStores(const Reader& answer, Picture* picture) {
   for (const Reader& item : answer.Items("stores")) {
     picture->stores.push_back(ToStore(item["store"], item["status"]));
+    const Reader progress = item["status"]["progress"];
+    if (const std::string action = progress.Get("action"); !action.empty()) {
+      picture->progress[picture->stores.back().id] = {progress.Get<double>("progress"),
+                                                      progress.Get<double>("left_seconds"), action};
+    }
   }
 }
 
@@ -195,7 +200,7 @@ void ReadLogPositions(const Reader& answer, Picture* picture) {
 }
 
 void ReadProgress(uint64_t store, const Reader& answer, Picture* picture) {
-  picture->removals[store] = {answer.Get<double>("progress"), answer.Get<double>("left_seconds")};
+  picture->progress[store] = {answer.Get<double>("progress"), answer.Get<double>("left_seconds")};
 }
 
 }  // namespace tikv_operator::pdapi

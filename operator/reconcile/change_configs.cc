@@ -1,7 +1,9 @@
+#include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
 #include <algorithm>
 
+#include "lib/http/message.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/pods.h"
 #include "operator/spec/revision.h"
@@ -11,6 +13,7 @@ namespace tikv_operator::reconcile {
 namespace {
 
 constexpr char kChangeConfigStep[] = "ChangeConfig";
+constexpr int64_t kFormatThatResets = 9;   // From this one on, every PD member knows ?reset=.
 constexpr char kLogLevel[] = "log.level";  // The only key that a member of PD changes for itself.
 
 // Whether the program would take it when it starts.  What it never takes would only break it.
@@ -126,29 +129,56 @@ std::string Withhold(const Pass& pass, const spec::Settings& given, spec::Settin
   return warning;
 }
 
+// The keys that the operator has set, and that have left the spec.  Earlier releases of PD cannot
+// reset them, so they wait for the upgrade.
+std::vector<std::string> KeysToReset(const Pass& pass, const Group& group,
+                                     const spec::Settings& shared) {
+  std::vector<std::string> keys;
+  if (pass.cluster.status.cluster_format < kFormatThatResets) return keys;
+  for (const std::string& key : group.status.shared_keys) {
+    if (!shared.contains(key)) keys.push_back(key);
+  }
+  return keys;
+}
+
+void RecordKeys(const spec::Settings& set, const std::vector<std::string>& reset,
+                std::vector<std::string>* keys) {
+  std::erase_if(*keys, [&](const auto& key) { return std::ranges::count(reset, key) > 0; });
+  for (const auto& [key, value] : set) {
+    if (std::ranges::count(*keys, key) == 0) keys->push_back(key);
+  }
+}
+
 // Settings that PD keeps for all of its members: it is told once.
 void ChangeShared(Pass& pass, Group* group) {
   const spec::Settings given = spec::ReadSettings(group->spec.instance.config);
   spec::Settings own = given;
   spec::Settings shared = spec::TakeSharedByPd(&own);
+  const std::vector<std::string> removed = KeysToReset(pass, *group, shared);
+  const std::string reset = absl::StrJoin(removed, ",");
   const std::string warning = Withhold(pass, given, &shared);
   api::LiveConfig& config = group->status.config;
   Hear(pass, group->meta.name, &config);
-  if (shared.empty() && warning.empty()) {
-    config = {};  // PD keeps what it has.
+  if (shared.empty() && warning.empty() && reset.empty()) {
+    config = {};
     return;
   }
   const std::string body = api::Json(shared).dump();
-  const std::string wanted = spec::HashOf(body + warning);
-  if (config.taken == wanted) return Forgive(&config);
+  const std::string wanted = spec::HashOf(body + warning + reset);
+  if (config.taken == wanted) {
+    RecordKeys(shared, removed, &group->status.shared_keys);
+    config.taken = spec::HashOf(body + warning);
+    return Forgive(&config);
+  }
   if (config.refused == wanted) return pass.Block("ConfigRefused", config.why);
   if (config.asked != wanted && !warning.empty()) {
     pass.Do(Event{api::RefTo(pass.cluster), true, "SettingIgnored", warning});
   }
   config.asked = wanted;
   pass.Do(Configure{group->meta.name, wanted,
-                    fmt::format("{}://{}/pd/api/v1/config", spec::SchemeOf(pass.cluster),
-                                spec::PdAddress(pass.cluster)),
+                    fmt::format("{}://{}/pd/api/v1/config{}", spec::SchemeOf(pass.cluster),
+                                spec::PdAddress(pass.cluster),
+                                reset.empty() ? "" : "?reset=" + tikv::http::PercentEncode(reset)),
                     body});
   pass.Wait(absl::Seconds(1));
   pass.Step(kChangeConfigStep, group->meta.name, "PD to apply its settings");

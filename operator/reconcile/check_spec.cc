@@ -3,13 +3,16 @@
 #include "lib/base/status.h"
 #include "lib/base/version.h"
 #include "operator/api/quantity.h"
+#include "operator/reconcile/drafts.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
+#include "operator/spec/data_location.h"
 #include "operator/spec/grants.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/releases.h"
 #include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
+#include "operator/spec/user_metadata.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -24,6 +27,49 @@ absl::Status CheckSize(const std::string& group, const char* field, const std::s
   return tikv::InvalidArgument("{}: {} {} is not a usable size, such as 10Gi", group, field, size);
 }
 
+std::vector<spec::DataLocation> DataLocationsOf(const api::TikvCluster& cluster,
+                                                std::string_view component, const std::string& name,
+                                                const api::Template& instance) {
+  const std::optional<Draft> draft = DraftOf(cluster, component, name, {.instance = instance});
+  if (!draft) return {};
+  return spec::DataLocationsOf(draft->pod, api::TextAt(draft->config_map, {"data", "config.toml"}));
+}
+
+// The operator deletes a claim once the data has moved to others, so it must be on those.  A group
+// that runs with its data elsewhere may go on so.
+absl::Status CheckDataLocations(const Pass& pass, const api::TikvCluster& cluster,
+                                std::string_view component, const std::string& name,
+                                const api::Template& wanted) {
+  const Group* group = FindByName(pass.groups, name);
+  const bool has_data = group != nullptr && group->refusal.empty() &&
+                        std::ranges::any_of(pass.Instances(), [&](const Instance* i) {
+                          return i->group == group && !i->id.empty();
+                        });
+  const bool unchanged = has_data && group->spec.instance.pod == wanted.pod &&
+                         group->spec.instance.config == wanted.config;
+  if (unchanged) return absl::OkStatus();
+  const auto before = has_data ? DataLocationsOf(cluster, component, name, group->spec.instance)
+                               : std::vector<spec::DataLocation>();
+  const auto after = DataLocationsOf(cluster, component, name, wanted);
+  for (size_t i = 0; i < after.size(); ++i) {
+    if (i < before.size() && !before[i].SameAs(after[i])) {
+      return tikv::InvalidArgument(
+          "{}: the edit would move {} away from the data that is there: take it back{}", name,
+          after[i].path,
+          component == spec::kPd
+              ? ""
+              : ", or also rename the group, which moves its data to new stores");
+    }
+    if (i >= before.size() && !after[i].on_own_claim) {
+      return tikv::InvalidArgument(
+          "{}: {} would not be on the instance's claim, so its data would end with the pod: choose "
+          "the disk with storage.className or raftLogStorage",
+          name, after[i].path);
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckGroup(const Pass& pass, const api::TikvCluster& cluster,
                         std::string_view component, const std::string& name,
                         const api::GroupTemplate& group) {
@@ -35,7 +81,8 @@ absl::Status CheckGroup(const Pass& pass, const api::TikvCluster& cluster,
   api::GroupSpec spec;
   spec.instance = group.instance;
   RETURN_IF_ERROR(spec::ConfigMapObject(cluster, component, name, spec).status());
-  return pass.CheckTemplate(name, group.instance);
+  RETURN_IF_ERROR(pass.CheckTemplate(name, group.instance));
+  return CheckDataLocations(pass, cluster, component, name, group.instance);
 }
 
 // Programs understand the data and the messages of the minor version before theirs.  Until all
@@ -208,6 +255,8 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
   if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
   RETURN_IF_ERROR(CheckGc(spec));
+  if (spec.claims) RETURN_IF_ERROR(spec::CheckUserMetadata(*spec.claims, "spec.claims"));
+  if (spec.services) RETURN_IF_ERROR(spec::CheckUserMetadata(*spec.services, "spec.services"));
   RETURN_IF_ERROR(CheckProtection(pass, spec));
   RETURN_IF_ERROR(spec::CheckPlacement(spec));
   RETURN_IF_ERROR(spec::CheckAccess(cluster));
@@ -226,8 +275,8 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
       return tikv::InvalidArgument("spec.tikv: the name {} is taken", group.name);
     }
     const std::string name = spec::StoreGroupName(cluster, group.name);
-    RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kTikv, name, group));
     RETURN_IF_ERROR(CheckRaftLogVolume(pass, spec.version, name, group.instance));
+    RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kTikv, name, group));
     RETURN_IF_ERROR(CheckAutoscaling(name, group));
   }
   return CheckTidb(pass, cluster);

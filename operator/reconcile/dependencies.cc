@@ -101,6 +101,14 @@ std::vector<std::string> GuardedSecrets(const Pass& pass) {
         state == nullptr || std::ranges::count(cluster.status.master_keys, state->fingerprint) > 0;
     if (needed && !secret.empty()) names.push_back(secret);
   }
+  if (const auto& backup = cluster.spec.backup) {
+    for (const std::string& secret :
+         {backup->encryption_secret_name, backup->previous_encryption_secret_name}) {
+      const DependencyState* state = StateOf(pass, KeyIn(secret));
+      if (!secret.empty() && (state == nullptr || !state->fingerprint.empty()))
+        names.push_back(secret);
+    }
+  }
   if (cluster.spec.tls) names.push_back(spec::TlsSecretName(cluster, spec::kPd));
   if (spec::OperatorIssuesCertificates(cluster)) names.push_back(cluster.meta.name + "-ca");
   return names;

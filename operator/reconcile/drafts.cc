@@ -9,25 +9,6 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-void AddDraft(const api::TikvCluster& cluster, std::string_view component, const std::string& name,
-              const api::GroupTemplate& wanted, Drafts* drafts) {
-  const api::GroupSpec group{.instance = spec::TemplateOf(cluster, component, wanted)};
-  const absl::StatusOr<api::Json> config = spec::ConfigMapObject(cluster, component, name, group);
-  if (!config.ok()) return;
-  const std::string instance = spec::InstanceName(name, 0);
-  spec::PodInput input{cluster,
-                       group,
-                       name,
-                       {.name = instance},
-                       (*config)["metadata"]["name"],
-                       spec::RevisionOf(cluster.spec, component, group.instance, "")};
-  for (const api::TopologyLabel& label : cluster.spec.topology) {
-    input.spread.push_back({label.node_label});
-  }
-  (*drafts)[name] = {
-      *config, component == spec::kPd ? spec::PdPod(input, {instance}, {}) : spec::StorePod(input)};
-}
-
 void AddTidbDraft(const api::TikvCluster& cluster, Drafts* drafts) {
   const absl::StatusOr<api::Json> config = spec::TidbConfigMap(cluster);
   if (!config.ok()) return;
@@ -40,12 +21,35 @@ void AddTidbDraft(const api::TikvCluster& cluster, Drafts* drafts) {
 
 }  // namespace
 
+std::optional<Draft> DraftOf(const api::TikvCluster& cluster, std::string_view component,
+                             const std::string& name, const api::GroupTemplate& wanted) {
+  const api::GroupSpec group{.instance = spec::TemplateOf(cluster, component, wanted)};
+  const absl::StatusOr<api::Json> config = spec::ConfigMapObject(cluster, component, name, group);
+  if (!config.ok()) return std::nullopt;
+  const std::string instance = spec::InstanceName(name, 0);
+  spec::PodInput input{cluster,
+                       group,
+                       name,
+                       {.name = instance},
+                       (*config)["metadata"]["name"],
+                       spec::RevisionOf(cluster.spec, component, group.instance, "")};
+  for (const api::TopologyLabel& label : cluster.spec.topology) {
+    input.spread.push_back({label.node_label});
+  }
+  return Draft{*config,
+               component == spec::kPd ? spec::PdPod(input, {instance}, {}) : spec::StorePod(input)};
+}
+
 Drafts DraftsOf(api::TikvCluster cluster, api::ClusterSpec spec) {
   cluster.spec = std::move(spec);
   Drafts drafts;
-  AddDraft(cluster, spec::kPd, spec::PdGroupName(cluster), cluster.spec.pd, &drafts);
+  const auto add = [&](std::string_view component, const std::string& name,
+                       const api::GroupTemplate& group) {
+    if (auto draft = DraftOf(cluster, component, name, group)) drafts[name] = *std::move(draft);
+  };
+  add(spec::kPd, spec::PdGroupName(cluster), cluster.spec.pd);
   for (const api::StoreGroupTemplate& group : cluster.spec.tikv) {
-    AddDraft(cluster, spec::kTikv, spec::StoreGroupName(cluster, group.name), group, &drafts);
+    add(spec::kTikv, spec::StoreGroupName(cluster, group.name), group);
   }
   if (cluster.spec.tidb) AddTidbDraft(cluster, &drafts);
   return drafts;

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "operator/api/cluster.h"
 
@@ -14,6 +16,10 @@ struct Draft {
 };
 using Drafts = std::map<std::string, Draft>;  // By group, TiDB's included.
 
+// Nothing if its configuration is faulty.  REQUIRES: its podTemplate has passed
+// Pass::CheckTemplate.
+std::optional<Draft> DraftOf(const api::TikvCluster& cluster, std::string_view component,
+                             const std::string& name, const api::GroupTemplate& wanted);
 // REQUIRES: `spec` has passed CheckSpec.
 Drafts DraftsOf(api::TikvCluster cluster, api::ClusterSpec spec);
 

@@ -1,10 +1,12 @@
 // Whole flows in memory, each with an operator that is killed after every one of its actions, and
 // again after some of them alone.
+#include <absl/strings/str_split.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <functional>
 
+#include "lib/env/random.h"
 #include "operator/reconcile/testing/world.h"
 
 namespace tikv_operator::reconcile {
@@ -140,6 +142,13 @@ std::vector<Flow> AllFlows() {
                 R"({"metadata": {"annotations": {"tikv.org/force-new-cluster": "now"}}})");
        },
        "basic-pd-2 basic-pd-3 basic-pd-4", kStores012},
+      {"MachineOfAMemberLost", kThree,
+       [](World& w) {
+         w.PowerOff("basic-pd-0");
+         w.Run(3);
+         w.Skip(absl::Minutes(36));
+       },
+       "basic-pd-1 basic-pd-2 basic-pd-3", kStores012},
       {"MachineOfAStoreLost", kThree,
        [](World& w) {
          w.PowerOff("basic-tikv-0");
@@ -195,6 +204,28 @@ TEST_P(FlowTest, EndWellWhereverTheOperatorDies) {
     GetParam().act(world);
     Expect(world);
     if (HasFailure()) return;
+  }
+}
+
+TEST_P(FlowTest, EndWellWhileInstancesFailAtRandom) {
+  const World begin = Begin();
+  for (uint64_t seed = 1; seed <= 6 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    tikv::Random random(seed);
+    World world = begin;
+    GetParam().act(world);
+    for (int accident = 0; accident < 4; ++accident) {
+      world.Run(static_cast<int>(random.Uniform(10)));
+      const std::vector<std::string> pods = absl::StrSplit(world.ReadyPods(), ' ');
+      const std::string& victim = pods[random.Uniform(pods.size())];
+      world.PowerOff(victim);
+      world.Skip(absl::ZeroDuration());
+      world.Run(static_cast<int>(1 + random.Uniform(10)));
+      world.PowerOn(victim);
+    }
+    ASSERT_TRUE(world.Settle()) << world.Log();
+    EXPECT_THAT(world.complaints(), IsEmpty()) << world.Log();
+    EXPECT_EQ(world.Condition("Ready"), "True: AsWanted") << world.Log();
   }
 }
 
@@ -532,13 +563,14 @@ TEST(Deletion, KeepsWhatIsNeededToGoOn) {
   EXPECT_THAT(world.complaints(), IsEmpty());
 }
 
-TEST(Pause, LeavesAllAlone) {
+TEST(Pause, OnlyBringsLostPodsBack) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());
   world.EditSpec(R"({"paused": true, "version": "2"})");
   world.KillPod("basic-tikv-1");
   ASSERT_TRUE(world.Settle());
-  EXPECT_EQ(world.ReadyPods(), std::string(kMembers012) + " basic-tikv-0 basic-tikv-2");
+  EXPECT_EQ(world.ReadyPods(), std::string(kMembers012) + " " + kStores012);
+  EXPECT_THAT(world.Find("Pod", "basic-tikv-1")->dump(), testing::HasSubstr("tikv-server:1"));
   world.EditSpec(R"({"paused": false})");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");

@@ -26,9 +26,16 @@ bool EvictionCostsAQuorum(const Pass& pass) {
   });
 }
 
+// One that has never run holds no data, and its pod cannot be ready.
+bool Counts(const Store& store) {
+  return !store.removed && (!store.id.empty() || (store.pod != nullptr && store.pod->runs));
+}
+
 api::Json StoreBudget(Pass& pass) {
-  const int64_t stores = std::ranges::count(pass.stores, false, &Store::removed);
-  api::Json closed = spec::Budget(pass.cluster, spec::kTikv, stores);
+  const int64_t stores = std::ranges::count_if(pass.stores, Counts);
+  // A new store may turn ready before the next pass, and must not open the budget.
+  api::Json closed = spec::Budget(pass.cluster, spec::kTikv,
+                                  std::ranges::count(pass.stores, false, &Store::removed));
   if (pass.frozen) return closed;
   if (std::ranges::any_of(pass.stores, [&](const Store& s) {
         return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
@@ -37,9 +44,9 @@ api::Json StoreBudget(Pass& pass) {
   }
   // It closes before a pod turns ready, or a waiting drain would act before PD has been asked.
   const int64_t unready =
-      std::ranges::count_if(pass.stores, [](const Store& s) { return !s.removed && !s.ready(); });
+      std::ranges::count_if(pass.stores, [](const Store& s) { return Counts(s) && !s.ready(); });
   if (unready == 1) closed["spec"]["unhealthyPodEvictionPolicy"] = "AlwaysAllow";
-  if (unready > 0) return closed;
+  if (unready > 0 || pass.HoldsDrains(spec::kTikv)) return closed;
   if (!EvictionCostsAQuorum(pass))
     return spec::Budget(pass.cluster, spec::kTikv, std::max<int64_t>(stores - 1, 0));
   pass.Wait(absl::Seconds(3));
@@ -55,10 +62,12 @@ int64_t MembersToStay(int64_t members) {
 }  // namespace
 
 // One pod of each component may be away.  A lone one may, too: else its node could not be drained.
-// None may while the data of one would end with it, or while it might not start again.
+// None may while the data of one would end with it, or while it might not start again.  Budgets
+// that hold drains are always closed, since a drain evicts as soon as it has cordoned.
 void GuardPods(Pass& pass) {
   const int64_t members = std::ssize(pass.members);
-  const bool closed = pass.frozen || std::ranges::any_of(pass.members, &Member::volume_doomed);
+  const bool closed = pass.frozen || pass.HoldsDrains(spec::kPd) ||
+                      std::ranges::any_of(pass.members, &Member::volume_doomed);
   pass.Ensure(spec::Budget(pass.cluster, spec::kPd, closed ? members : MembersToStay(members)),
               pass.seen.budgets);
   pass.BeginTask();

@@ -23,6 +23,11 @@ std::string TroubleOf(const Instance& instance) {
                      instance.pod->trouble);
 }
 
+bool HasLeftPd(const Pass& pass, const Instance& instance) {
+  if (instance.component == spec::kTikv) return static_cast<const Store&>(instance).removed;
+  return pass.seen.pd && static_cast<const Member&>(instance).pd == nullptr;
+}
+
 // Deadlines and the order of events are wrong then.
 bool ClocksDiffer(const Pass& pass) {
   constexpr absl::Duration kTolerated = absl::Minutes(1);
@@ -86,7 +91,8 @@ Finding IsDegraded(const Pass& pass) {
     return available;
   }
   for (const Instance* instance : pass.Instances()) {
-    if (instance->in_trouble()) {
+    // A server ends once PD has removed it.
+    if (instance->in_trouble() && !(instance->leaving() && HasLeftPd(pass, *instance))) {
       return {true, "PodInTrouble", instance->meta.name + ": " + TroubleOf(*instance)};
     }
   }

@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <cmath>
 
 #include "operator/reconcile/steps.h"
@@ -26,10 +28,21 @@ void LearnStore(Pass& pass, Store* store) {
   status.address = store->pd->address;
   status.leaders = store->pd->leaders;
   status.regions = store->pd->regions;
-  const auto progress = pass.seen.pd->removals.find(store->pd->id);
-  if (status.removal && progress != pass.seen.pd->removals.end()) {
-    status.removal->percent = std::lround(progress->second.done * 100);
-    status.removal->left_seconds = std::lround(progress->second.left_seconds);
+  status.progress.clear();
+  const auto found = pass.seen.pd->progress.find(store->pd->id);
+  if (found == pass.seen.pd->progress.end()) return;
+  const pdapi::Progress& progress = found->second;
+  // Without a speed, PD gives the largest number there is.
+  const int64_t left = progress.left_seconds < 1e9 ? std::lround(progress.left_seconds) : 0;
+  const int64_t percent = std::lround(progress.done * 100);
+  const char* what = progress.action == "preparing"  ? "filling"
+                     : progress.action == "removing" ? "draining"
+                                                     : "repairing";
+  status.progress = fmt::format("{} {}%", what, percent);
+  if (left > 0) status.progress += fmt::format(", {}m left", (left + 59) / 60);
+  if (status.removal) {
+    status.removal->percent = percent;
+    status.removal->left_seconds = left;
   }
 }
 

@@ -4,22 +4,49 @@
 
 #include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
+#include "operator/spec/rules.h"
 
 namespace tikv_operator::reconcile {
 namespace {
 
 constexpr char kRemoveStoreStep[] = "RemoveStore";
-constexpr double kSpaceReserve = 1.2;  // Of the space that its data takes elsewhere.
 
 std::string GiB(double bytes) { return fmt::format("{:.1f} GiB", bytes / (1 << 30)); }
 
+// What the stores that would get its data can take.  With no more zones than replicas, those are
+// the ones in its own zone.  `margin` is the share of each disk that is to stay free beside its
+// reserve.
+double RoomFor(const Pass& pass, const Store& leaving, double margin) {
+  const std::string label = spec::ZoneLabel(pass.cluster.spec);
+  const auto zone_of = [&label](const Store& store) {
+    const auto zone = store.pd->labels.find(label);
+    return zone == store.pd->labels.end() ? "" : zone->second;
+  };
+  std::map<std::string, double> by_zone;
+  double all = 0;
+  for (const Store& store : pass.stores) {
+    if (!store.up() || store.leaving()) continue;
+    const auto reported = store.pd->disks.find(pdapi::kDataDisk);
+    const pdapi::Disk disk = reported != store.pd->disks.end()
+                                 ? reported->second
+                                 : pdapi::Disk{store.pd->capacity_bytes, store.pd->available_bytes};
+    const double room = std::max(0.0, static_cast<double>(disk.left_bytes()) -
+                                          margin * static_cast<double>(disk.capacity_bytes));
+    by_zone[zone_of(store)] += room;
+    all += room;
+  }
+  const auto own = by_zone.find(zone_of(leaving));
+  const bool stays_in_zone =
+      own != by_zone.end() && std::ssize(by_zone) == pass.cluster.spec.max_replicas;
+  return stays_in_zone ? own->second : all;
+}
+
 // Why its data cannot go to the others; empty when it can.
 std::string WhyNotEnough(const Pass& pass, const Store& leaving) {
-  int64_t up = 0, space = 0;
+  int64_t up = 0;
   for (const Store& store : pass.stores) {
     if (&store == &leaving || store.removed || store.pd == nullptr) continue;
     if (store.up()) {
-      space += store.pd->available_bytes;
       up += store.leaving() ? 0 : 1;
     } else if (!store.leaving()) {
       return fmt::format("{} is {}", store.meta.name, store.pd->state);
@@ -31,10 +58,11 @@ std::string WhyNotEnough(const Pass& pass, const Store& leaving) {
                        replicas);
   }
   if (std::string why = WhyRulesNeed(pass, leaving); !why.empty()) return why;
-  const double needed = static_cast<double>(leaving.pd->used_bytes) * kSpaceReserve;
-  if (static_cast<double>(space) < needed) {
-    return fmt::format("the other stores have {} left, {} are needed",
-                       GiB(static_cast<double>(space)), GiB(needed));
+  // A replacement must go on also in a cluster that is nearly full.
+  const bool shrinks = leaving.spec.offline_reason == api::kScaled;
+  const double needed = static_cast<double>(leaving.pd->used_bytes) * (shrinks ? 1.2 : 1);
+  if (const double room = RoomFor(pass, leaving, shrinks ? 0.1 : 0); room < needed) {
+    return fmt::format("the other stores have room for {}, {} are needed", GiB(room), GiB(needed));
   }
   return "";
 }
@@ -106,7 +134,10 @@ void Leave(Pass& pass, Store* store) {
   if (!why.empty()) return pass.Step(kRemoveStoreStep, name, why);
   why = WhyNotEnough(pass, *store);
   if (!why.empty()) {
-    pass.Block("CannotRemoveStore", fmt::format("{}: {}", name, why));
+    pass.Block(
+        "CannotRemoveStore",
+        fmt::format("{}: {}. Bring stores back, or add some with `kubectl scale tikvgroup/{}`",
+                    name, why, store->spec.group));
     return pass.Step(kRemoveStoreStep, name, why);
   }
   if (!LeadersAreAway(pass, store)) return;

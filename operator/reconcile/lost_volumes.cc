@@ -11,7 +11,9 @@ namespace {
 
 void ReplaceForLostVolume(Pass& pass, Instance* instance) {
   instance->Leave(api::kDataLost);
-  pass.Tell(*instance, api::kDataLost, "its volume is lost; replacing the instance", true);
+  const std::string with = instance->node_gone() ? " with node " + instance->local_node : "";
+  pass.Tell(*instance, api::kDataLost, "its volume is lost" + with + "; replacing the instance",
+            true);
 }
 
 void ReplaceForDoomedVolume(Pass& pass, Instance* instance) {
@@ -110,6 +112,7 @@ void ReportLostQuorum(Pass& pass) {
 
 bool LostVolume(const Instance& instance) {
   if (instance.claim_uid.empty()) return false;  // It had none yet.
+  if (instance.node_gone()) return true;
   bool missing = false;
   for (const Volume& volume : instance.volumes) {
     missing |= volume.claim == nullptr;

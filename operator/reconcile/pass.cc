@@ -67,6 +67,21 @@ std::vector<Volume> VolumesOf(const Observed& seen, const Instance& instance) {
   return volumes;
 }
 
+void FindHome(const Observed& seen, Instance* instance) {
+  if (seen.nodes.empty()) return;  // The operator may not see them.
+  for (const Volume& volume : instance->volumes) {
+    const auto found =
+        volume.claim == nullptr ? seen.volumes.end() : seen.volumes.find(volume.claim->volume);
+    if (found == seen.volumes.end() || !found->second.local()) continue;
+    const std::string& label = found->second.node_label;
+    const std::string& name = instance->local_node = found->second.node;
+    const auto node = std::ranges::find_if(seen.nodes, [&](const api::Node& n) {
+      return n.meta.name == name || n.meta.Label(label) == name;
+    });
+    instance->home = node == seen.nodes.end() ? nullptr : &*node;
+  }
+}
+
 }  // namespace
 
 SetFinalizers Release(const api::Ref& ref, const api::Meta& meta) {
@@ -99,9 +114,15 @@ bool Instance::volume_doomed() const {
          !pod->node.empty() && !volume_empty() && !volume_foreign();
 }
 
+bool Instance::has_current_pod() const {
+  return pod != nullptr && group != nullptr &&
+         (pod->meta.Annotation(spec::kRevisionAnnotation) == revision ||
+          pod->meta.Annotation(spec::kUnlabeledRevisionAnnotation) == unlabeled_revision);
+}
+
 bool Instance::outdated() const {
   return pod != nullptr && group != nullptr && group->refusal.empty() && !volume_doomed() &&
-         (pod->meta.Annotation(spec::kRevisionAnnotation) != revision || !needs_restart.empty());
+         (!has_current_pod() || !needs_restart.empty());
 }
 
 std::string Instance::WhyRestart() const {
@@ -140,16 +161,17 @@ Pass::Pass(const Observed& observed)
     instance->pod = FindByName(seen.pods, object.meta.name);
     instance->claim = FindByName(seen.claims, spec::ClaimName(object.meta.name));
     instance->volumes = VolumesOf(seen, *instance);
+    FindHome(seen, instance);
     if (instance->group == nullptr) return;
     const std::string restarts = cluster.meta.Annotation(kRestartAnnotation) + "/" +
                                  instance->group->meta.Annotation(kRestartAnnotation) + "/" +
                                  object.meta.Annotation(kRestartAnnotation);
     instance->revision =
         spec::RevisionOf(cluster.spec, component, instance->group->spec.instance, restarts);
+    instance->unlabeled_revision = spec::RevisionWithoutLabels(
+        cluster.spec, component, instance->group->spec.instance, restarts);
     if (instance->pod == nullptr || instance->claim == nullptr) return;
-    const bool changing =
-        !cluster.status.rollout.previous.empty() ||
-        instance->pod->meta.Annotation(spec::kRevisionAnnotation) != instance->revision;
+    const bool changing = !cluster.status.rollout.previous.empty() || !instance->has_current_pod();
     instance->template_unproven = changing && instance->claim->meta.uid == instance->claim_uid;
   };
   for (const api::PDMember& object : seen.pd_members) {
@@ -290,6 +312,13 @@ bool Pass::IsDraining(const Store& store) const {
   return drain && drain->node != kOnRequest && now < drain->since + cluster.spec.evict_timeout;
 }
 
+bool Pass::HoldsDrains(std::string_view component) const {
+  return cluster.spec.failover.move_on_drain &&
+         std::ranges::any_of(Instances(), [&](const Instance* i) {
+           return i->component == component && i->home != nullptr;
+         });
+}
+
 const Member* Pass::Successor(const Member& leader) const {
   const Member* found = nullptr;
   for (const Member& member : members) {
@@ -368,9 +397,10 @@ std::string Pass::WhyNotStop(const Store& store) const {
 
 void Pass::TakeDown(const Instance& target, std::optional<absl::Duration> grace) {
   // The budget counts pods with an unready sidecar as unavailable, and would never allow it.
-  const bool evict = std::ranges::none_of(Instances(), [&](const Instance* i) {
+  const bool any_hampered = std::ranges::any_of(Instances(), [&](const Instance* i) {
     return i->component == target.component && i->hampered();
   });
+  const bool evict = !any_hampered && !HoldsDrains(target.component);
   Do(Delete{api::RefTo(*target.pod), target.pod->meta.uid, grace, evict});
 }
 

@@ -72,11 +72,14 @@ struct Instance {
   const api::Pod* pod = nullptr;
   const api::Claim* claim = nullptr;  // Of its data.
   std::vector<Volume> volumes;        // That of its data first.
+  std::string local_node;             // The only node where its volumes can be used, if any.
+  const api::Node* home = nullptr;    // That node; null once it has been deleted.
   std::string id;                     // PD's; empty until it has joined.
   std::string claim_uid;              // Of the claim on which its data was last seen.
   bool may_colocate = false, without_default_requests = false;
   bool template_unproven = false;  // Its pod may fail because of an edit.
   std::string revision;            // That its pod should have.
+  std::string unlabeled_revision;  // With this one, its pod needs no restart.
   api::LiveConfig config;
   std::string needs_restart;              // For its configuration, and why.
   std::optional<Configure> to_take_over;  // Configuration that it may take without one.
@@ -93,11 +96,14 @@ struct Instance {
   // while an edit may be to blame, such as another mount path.
   bool volume_empty() const;
   bool volume_foreign() const;
+  // Its volume is local, and has gone with its node.
+  bool node_gone() const { return !local_node.empty() && home == nullptr && !ready(); }
   // One of its claims that is being deleted, or null.
   const api::Claim* deleted_claim() const;
   // A claim is being deleted, so its data ends with its pod.
   bool volume_doomed() const;
   // Its pod is not what it should be.
+  bool has_current_pod() const;  // Apart from its labels and its configuration.
   bool outdated() const;
   // Why it is restarted, for people.
   std::string WhyRestart() const;
@@ -192,6 +198,8 @@ class Pass {
   bool IsCordoned(const Instance& instance) const;  // That is, its node.
   // Its node is cordoned and will soon be emptied, if it ever is.
   bool IsDraining(const Store& store) const;
+  // Drains wait until the operator has replaced the instances of this component on their node.
+  bool HoldsDrains(std::string_view component) const;
   // The member that is to lead PD instead, for long if possible; null when none can.
   const Member* Successor(const Member& leader) const;
   // Its data is not all there yet.

@@ -1,5 +1,6 @@
 #include "operator/reconcile/placement.h"
 
+#include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -81,9 +82,35 @@ std::optional<Colocation> ColocationBy(const Pass& pass, std::string_view compon
 }
 
 // A volume from an earlier cluster ties the instance to its node too.
-bool IsFreeToMove(const Instance& instance) {
-  return instance.id.empty() && !instance.may_colocate &&
+bool IsNew(const Instance& instance) {
+  return instance.id.empty() &&
          (instance.claim == nullptr || instance.claim->meta.created >= instance.meta.created);
+}
+
+// Each new store of a group stands in for one of those that leave it.
+std::vector<std::string> ZonesOfReplacement(const Pass& pass, const Instance& instance) {
+  std::vector<std::vector<std::string>> needs;
+  for (const Store& store : pass.stores) {
+    if (!store.leaving() || store.group != instance.group) continue;
+    if (auto zones = ZonesThatReplace(pass, store); !zones.empty())
+      needs.push_back(std::move(zones));
+  }
+  const std::string label = spec::ZoneLabel(pass.cluster.spec);
+  size_t ahead = 0;  // Those without a pod that get theirs first.
+  for (const Store& store : pass.stores) {
+    const bool counted = store.pd != nullptr && store.pd->labels.contains(label);
+    if (&store == &instance || store.leaving() || store.group != instance.group || counted)
+      continue;
+    if (store.pod == nullptr) {
+      ahead += store.meta.name < instance.meta.name ? 1 : 0;
+      continue;
+    }
+    const auto taken =
+        std::ranges::find(needs, store.pod->meta.Annotation(spec::kZonesAnnotation),
+                          [](const auto& zones) { return absl::StrJoin(zones, ","); });
+    if (taken != needs.end()) needs.erase(taken);
+  }
+  return ahead < needs.size() ? needs[ahead] : std::vector<std::string>();
 }
 
 }  // namespace
@@ -132,13 +159,19 @@ void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {
                             (labeled > 0 && labeled == std::ssize(pass.seen.nodes));
     const bool repairs =
         repaired != nullptr && pass.cluster.status.colocation_repair.node_label == label.node_label;
-    spec::Spread spread{label.node_label, (everywhere || repairs) && IsFreeToMove(instance)};
+    spec::Spread spread{label.node_label,
+                        (everywhere || repairs) && IsNew(instance) && !instance.may_colocate};
     if (repairs) {
       auto used = CountDomains(pass, instance.component, label.node_label, &instance);
       used.erase("");
       spread.min_domains = std::ssize(used) + 1;
     }
     input->spread.push_back(std::move(spread));
+    if (instance.component == spec::kTikv && IsNew(instance) &&
+        label.name == spec::ZoneLabel(pass.cluster.spec)) {
+      input->zone_label = label.node_label;
+      input->zones = ZonesOfReplacement(pass, instance);
+    }
   }
 }
 

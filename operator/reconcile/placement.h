@@ -29,7 +29,8 @@ std::vector<Colocation> FindColocations(const Pass& pass);
 std::optional<Colocation> FindColocation(const Pass& pass);
 
 // Sets the spread of the instance's next pod.  It is required only of a new instance, because a
-// volume may tie the others to their nodes.
+// volume may tie the others to their nodes.  A replacement also gets the zones where the placement
+// rules need it, and waits for a node there.
 void Place(const Pass& pass, const Instance& instance, spec::PodInput* input);
 
 // If no node has room for the instance's pod, gives up what only the operator asked for: a node

@@ -82,6 +82,15 @@ void Converge(Pass& pass) {
                   AutoscaleStores});
 }
 
+// Pods that are evicted from a paused cluster come back, from the accepted spec.
+void KeepServing(Pass& pass) {
+  const bool runs = !pass.cluster.spec.stopped && FindPdService(pass.seen) != nullptr &&
+                    !pass.cluster.status.cluster_id.empty();
+  if (runs || pass.frozen) RunSteps(pass, {GuardPods});
+  if (runs) RunSteps(pass, {RunPods});
+  if (runs && pass.cluster.spec.tidb) RunSteps(pass, {RunTidb});
+}
+
 }  // namespace
 
 Plan Reconcile(const Observed& seen) {
@@ -110,7 +119,7 @@ Plan Reconcile(const Observed& seen) {
     SpecIsWhole(pass);
     RunSteps(pass, {CheckDependencies, LearnFromPd, ObserveStandby, PostponeBackups, RunTenants,
                     ManageAccess});
-    if (pass.frozen) RunSteps(pass, {GuardPods});
+    KeepServing(pass);
   } else if (!meta.being_deleted() || !TearDown(pass)) {
     const bool whole = SpecIsWhole(pass);
     CheckDependencies(pass);

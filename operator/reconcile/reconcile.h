@@ -60,6 +60,8 @@ struct Observed {
   // By the tenant's UID: what is wrong with its secret, or "".  Missing until it has been checked.
   std::map<std::string, std::string> tenant_secrets;
   std::vector<api::Claim> claims;
+  // Those of the claims, by name, as far as they could be read.
+  std::map<std::string, api::PersistentVolume> volumes;
   std::vector<api::ConfigMap> config_maps;
   std::vector<api::Service> services;
   std::vector<api::DisruptionBudget> budgets;

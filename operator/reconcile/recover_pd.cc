@@ -30,7 +30,7 @@ std::string WhyNotForce(const Pass& pass, const Member& survivor) {
   if (pass.seen.pd) return "PD has a quorum";
   const bool has_data = !survivor.id.empty() && survivor.claim != nullptr &&
                         !survivor.claim->meta.being_deleted() && !survivor.volume_empty() &&
-                        !survivor.volume_foreign();
+                        !survivor.volume_foreign() && !survivor.node_gone();
   if (!has_data) return "this member has no data to go on with";
   // Perhaps only the operator cannot reach PD.
   const int64_t ready = std::ranges::count_if(pass.members, &Member::ready);

@@ -1,5 +1,8 @@
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
+#include "operator/spec/pods.h"
+#include "operator/spec/revision.h"
+#include "operator/spec/user_metadata.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -36,6 +39,34 @@ void RepairClaims(Pass& pass, const Instance& instance, spec::Labels labels) {
   }
 }
 
+void RelabelClaims(Pass& pass, const Instance& instance) {
+  for (const Volume& volume : instance.volumes) {
+    if (volume.claim == nullptr || volume.claim->meta.being_deleted()) continue;
+    const std::optional<api::Json> patch = spec::UserMetadataPatch(
+        volume.claim->meta, pass.cluster.spec.claims.value_or(api::UserMetadata()));
+    if (!patch) continue;
+    pass.BeginTask();
+    pass.Do(Patch{api::RefTo(*volume.claim), volume.claim->meta.uid, {{"metadata", *patch}}});
+  }
+}
+
+// Also records both revisions on the pods of earlier releases.
+void RelabelPod(Pass& pass, const Instance& instance) {
+  if (!instance.has_current_pod() || !instance.group->refusal.empty()) return;
+  const api::Meta& meta = instance.pod->meta;
+  if (meta.being_deleted() ||
+      (meta.Annotation(spec::kRevisionAnnotation) == instance.revision &&
+       meta.Annotation(spec::kUnlabeledRevisionAnnotation) == instance.unlabeled_revision)) {
+    return;
+  }
+  const api::UserMetadata wanted = spec::LabelsOfTemplate(instance.group->spec.instance.pod);
+  api::Json patch = spec::UserMetadataPatch(meta, wanted).value_or(api::Json());
+  patch["annotations"][spec::kRevisionAnnotation] = instance.revision;
+  patch["annotations"][spec::kUnlabeledRevisionAnnotation] = instance.unlabeled_revision;
+  pass.BeginTask();
+  pass.Do(Patch{api::RefTo(*instance.pod), meta.uid, {{"metadata", std::move(patch)}}});
+}
+
 }  // namespace
 
 void RepairMetadata(Pass& pass) {
@@ -45,6 +76,10 @@ void RepairMetadata(Pass& pass) {
     const spec::Labels labels =
         spec::InstanceLabels(pass.cluster, instance->component, instance->spec.group, meta.name);
     RepairClaims(pass, *instance, labels);
+    if (!pass.frozen) {
+      RelabelClaims(pass, *instance);
+      RelabelPod(pass, *instance);
+    }
     const api::Pod* pod = instance->pod;
     if (pod == nullptr || (pod->meta.owner && HasLabels(pod->meta, labels))) continue;
     RepairPod(pass, *pod, labels, {std::string(instance->kind->kind), meta.name, meta.uid});

@@ -7,20 +7,44 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-bool IsDead(const Pass& pass, const Store& store) {
-  if (store.pd == nullptr || store.pd->state != "Down") return false;
-  absl::Time down =
-      absl::FromUnixSeconds(store.pd->last_heartbeat_s) + pass.seen.pd->max_store_down;
-  // After the whole cluster was stopped, PD calls every store down until it has started.
+// After the whole cluster was stopped, everything is down until it has started.
+bool HasBeenDownTooLong(const Pass& pass, absl::Time down_since) {
   for (const Member& member : pass.members) {
     const bool leads = member.pd != nullptr && member.pd->leader;
-    if (leads && member.pod != nullptr) down = std::max(down, member.pod->meta.created);
+    if (leads && member.pod != nullptr) down_since = std::max(down_since, member.pod->meta.created);
   }
-  return pass.now >= down + pass.cluster.spec.failover.after;
+  return pass.now >= down_since + pass.cluster.spec.failover.after;
+}
+
+bool IsDead(const Pass& pass, const Store& store) {
+  if (store.pd == nullptr || store.pd->state != "Down") return false;
+  const absl::Time silent = absl::FromUnixSeconds(store.pd->last_heartbeat_s);
+  return HasBeenDownTooLong(pass, silent + pass.seen.pd->max_store_down);
+}
+
+// It gets as much time as a store.
+bool IsDead(const Pass& pass, const Member& member) {
+  const api::Condition* ready = api::FindCondition(member.status.conditions, "Ready");
+  if (member.pd == nullptr || member.healthy() || ready == nullptr || ready->status != "False")
+    return false;
+  absl::Time silent = ready->last_transition;
+  if (member.pod != nullptr) silent = std::max(silent, member.pod->meta.created);
+  return !member.id.empty() && HasBeenDownTooLong(pass, silent + pass.seen.pd->max_store_down);
+}
+
+void ReplaceDead(Pass& pass, Instance* instance, const char* reason) {
+  const std::string& name = instance->meta.name;
+  if (!pass.cluster.spec.failover.enabled) {
+    return pass.Block("FailoverDisabled",
+                      fmt::format("{0} has been down for a long time: bring it back, or run "
+                                  "`kubectl tikv decommission {0}`",
+                                  name));
+  }
+  instance->Leave(api::kDead);
+  pass.Tell(*instance, reason, "it has been down for too long; replacing the instance", true);
 }
 
 void ReplaceDeadStore(Pass& pass) {
-  if (!pass.cluster.spec.failover.enabled || !pass.seen.pd) return;
   Store* dead = nullptr;
   for (Store& store : pass.stores) {
     if (store.removed) continue;
@@ -31,15 +55,33 @@ void ReplaceDeadStore(Pass& pass) {
     if (dead != nullptr) {
       return pass.Block(
           "SeveralStoresDown",
-          fmt::format(
-              "{} and {} have both been down for a long time, so neither is replaced automatically",
-              dead->meta.name, store.meta.name));
+          fmt::format("{0} and {1} have both been down for a long time, so neither is replaced "
+                      "automatically: "
+                      "bring one back, or run `kubectl tikv decommission STORE` for each",
+                      dead->meta.name, store.meta.name));
     }
     dead = &store;
   }
-  if (dead == nullptr) return;
-  dead->Leave(api::kDead);
-  pass.Tell(*dead, "StoreDead", "it has been down for too long; replacing the store", true);
+  if (dead != nullptr) ReplaceDead(pass, dead, "StoreDead");
+}
+
+// One of each component at a time, since there may be only one spare node.  `removed`: PD has let
+// it go already.
+void HeedDrain(Pass& pass, Instance* instance, bool removed) {
+  if (instance->home == nullptr || instance->id.empty() || !pass.seen.pd || removed) return;
+  const bool must_move = pass.cluster.spec.failover.move_on_drain && instance->home->cordoned;
+  if (!must_move) {
+    if (instance->spec.offline_reason == api::kDrained) instance->Stay();
+    return;
+  }
+  const bool busy = std::ranges::any_of(pass.Instances(), [&](const Instance* other) {
+    return other->component == instance->component && other->leaving();
+  });
+  if (busy) return;
+  instance->Leave(api::kDrained);
+  pass.Tell(
+      *instance, "MovingOffNode",
+      fmt::format("node {} is cordoned; moving its data to a new instance", instance->local_node));
 }
 
 void HeedAnnotation(Instance* instance) {
@@ -83,12 +125,18 @@ void HeedPd(Pass& pass, Store* store) {
 
 void ReplaceLost(Pass& pass) {
   for (Instance* instance : pass.Instances()) HeedAnnotation(instance);
-  for (Member& member : pass.members) HeedPd(pass, &member);
+  for (Member& member : pass.members) {
+    HeedPd(pass, &member);
+    if (member.spec.offline_reason == api::kDead && member.healthy()) member.Stay();
+    if (!member.leaving() && IsDead(pass, member)) ReplaceDead(pass, &member, "MemberDead");
+    HeedDrain(pass, &member, member.pd == nullptr);
+  }
   for (Store& store : pass.stores) {
     HeedPd(pass, &store);
     // It came back before its data was given up.
     if (store.spec.offline_reason == api::kDead && store.up() && !store.status.removal)
       store.Stay();
+    HeedDrain(pass, &store, store.removed);
   }
   ReplaceDeadStore(pass);
 }

@@ -210,6 +210,7 @@ void ReportCluster(Pass& pass) {
   const Finding blocked = IsBlocked(pass);
   const Finding progressing = IsProgressing(pass);
   const Finding degraded = IsDegraded(pass);
+  const Finding available = IsAvailable(pass);
   TellIfNew(pass, "Blocked", blocked);
   if (!pass.frozen) TellIfNew(pass, "Degraded", degraded);
   const Finding colocated = AreReplicasColocated(pass);
@@ -219,14 +220,16 @@ void ReportCluster(Pass& pass) {
   const bool tidb_done =
       !status.tidb || status.tidb->ready == status.tidb->total || api::IsStandby(pass.cluster);
   const bool accepted = pass.cluster.spec == pass.seen.cluster.spec;
-  Finding ready{storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step &&
-                    !pass.IsRestoring() && !pass.IsUnreadableStandby(),
-                "AsWanted", ""};
+  const bool as_wanted =
+      storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step;
+  Finding ready{as_wanted && available.yes, "AsWanted", ""};
   if (pass.cluster.spec.stopped) {
     const bool stopping = pass.step || std::ranges::any_of(pass.Instances(), [](const Instance* i) {
                             return i->pod != nullptr;
                           });
     ready = {false, stopping ? "Stopping" : "Stopped", "spec.stopped is true"};
+  } else if (as_wanted && !available.yes) {
+    ready = available;
   } else if (!ready.yes) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";
@@ -239,7 +242,7 @@ void ReportCluster(Pass& pass) {
     SetCondition(pass.now, meta, type, std::move(finding), &status.conditions);
   };
   set("Ready", ready);
-  set("Available", IsAvailable(pass));
+  set("Available", available);
   set("Progressing", progressing);
   set("Degraded", degraded);
   set("Blocked", blocked);
@@ -256,6 +259,7 @@ void ReportStatus(Pass& pass) {
   ReportInstances(pass);
   ReportGroups(pass);
   ReportTidb(pass);
+  ReportWaits(pass);
   ReportCluster(pass);
   ReportPlacement(pass);
 }

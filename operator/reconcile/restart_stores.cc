@@ -136,6 +136,7 @@ void Restart(Pass& pass, Store* store) {
   }
   const int64_t regions = store->pd == nullptr ? 0 : store->pd->regions;
   const absl::Duration grace = absl::Seconds(std::max<int64_t>(30, regions / kRegionsPerSecond));
+  if (store->up()) pass.Do(PdCall{pdapi::ReserveStop{store->pd->id}});
   pass.TakeDown(*store, grace);
   pass.Step(kRestartStoreStep, name, "its new pod");
 }

@@ -71,6 +71,26 @@ std::map<std::string, int64_t> MissingStores(const Layout& layout, StoresByZone 
   return missing;
 }
 
+// The zones of a rule that lacks a store without this one, even with a new one in `added`; or "".
+std::string ZonesInWant(const Pass& pass, const Instance& store, const std::string& added = "") {
+  if (!ManagesRules(pass.cluster)) return "";
+  const StoresByZone with =
+      CountStoresByZone(pass, [&](const Store& s) { return &s == &store || !s.leaving(); });
+  StoresByZone without =
+      CountStoresByZone(pass, [&](const Store& s) { return &s != &store && !s.leaving(); });
+  ++without[added];
+  for (const pdapi::RuleBundle& bundle :
+       {spec::RuleBundleOf(pass.cluster.spec), BundleInPd(pass)}) {
+    for (const Layout& layout : LayoutsOf(bundle)) {
+      auto missing_anyway = MissingStores(layout, with);
+      for (const auto& [zones, count] : MissingStores(layout, without)) {
+        if (count > missing_anyway[zones]) return zones;
+      }
+    }
+  }
+  return "";
+}
+
 // Our group must hide PD's default rule, and must not hide anybody else's.
 std::string FindRuleConflict(const pdapi::RuleBundle& own,
                              const std::vector<pdapi::RuleBundle>& all) {
@@ -130,8 +150,13 @@ bool ManagesRules(const api::TikvCluster& cluster) {
          api::FindCondition(cluster.status.conditions, kPlacementMet) != nullptr;
 }
 
+bool NeedsToSeeRules(const api::TikvCluster& cluster) {
+  const api::Condition* ready = api::FindCondition(cluster.status.conditions, "Ready");
+  return ManagesRules(cluster) || ready == nullptr || ready->status != "True";
+}
+
 void WriteRules(Pass& pass) {
-  if (!ManagesRules(pass.cluster) || !SeesRules(pass) || pass.spec_refused) return;
+  if (!SeesRules(pass) || pass.spec_refused) return;
   const pdapi::RuleBundle wanted = spec::RuleBundleOf(pass.cluster.spec), actual = BundleInPd(pass);
   const bool remove = wanted.rules.empty();
   if (remove ? actual.rules.empty() : actual == wanted || FindRuleObstacle(pass, wanted)) return;
@@ -184,23 +209,25 @@ VoterCounts WantedVoters(const Pass& pass) {
 }
 
 std::string WhyRulesNeed(const Pass& pass, const Instance& store) {
-  if (!ManagesRules(pass.cluster)) return "";
-  const StoresByZone with =
-      CountStoresByZone(pass, [&](const Store& s) { return &s == &store || !s.leaving(); });
-  const StoresByZone without =
-      CountStoresByZone(pass, [&](const Store& s) { return &s != &store && !s.leaving(); });
+  const std::string zones = ZonesInWant(pass, store);
+  if (zones.empty()) return "";
+  return fmt::format("the placement rules would lack a store in {} {}",
+                     spec::ZoneLabel(pass.cluster.spec), zones);
+}
+
+std::vector<std::string> ZonesThatReplace(const Pass& pass, const Instance& store) {
+  if (ZonesInWant(pass, store).empty()) return {};
+  std::set<std::string> zones;
   for (const pdapi::RuleBundle& bundle :
        {spec::RuleBundleOf(pass.cluster.spec), BundleInPd(pass)}) {
-    for (const Layout& layout : LayoutsOf(bundle)) {
-      auto missing_anyway = MissingStores(layout, with);
-      for (const auto& [zones, count] : MissingStores(layout, without)) {
-        if (count <= missing_anyway[zones]) continue;
-        return fmt::format("the placement rules would lack a store in {} {}",
-                           spec::ZoneLabel(pass.cluster.spec), zones);
-      }
+    for (const pdapi::Rule& rule : bundle.rules) {
+      if (rule.constraints.empty()) continue;
+      zones.insert(rule.constraints.front().values.begin(), rule.constraints.front().values.end());
     }
   }
-  return "";
+  std::erase_if(zones,
+                [&](const std::string& zone) { return !ZonesInWant(pass, store, zone).empty(); });
+  return {zones.begin(), zones.end()};
 }
 
 }  // namespace tikv_operator::reconcile

@@ -14,6 +14,8 @@ constexpr char kPlacementMet[] = "PlacementMet";
 
 // Whether Reconcile needs PD's rules in its picture.
 bool ManagesRules(const api::TikvCluster& cluster);
+// Also until it is ready: kept volumes or a backup may bring the rules of another spec.
+bool NeedsToSeeRules(const api::TikvCluster& cluster);
 
 // nullopt if there is no spec.placement, and no rule is left to remove.
 std::optional<Finding> IsPlacementMet(const Pass& pass);
@@ -28,5 +30,8 @@ VoterCounts WantedVoters(const Pass& pass);
 // Why the rules, in the spec or in PD, need this store beside those that stay; empty if they do
 // not.
 std::string WhyRulesNeed(const Pass& pass, const Instance& store);
+
+// The zones in which a new store would make up for this one.  Empty if the rules do not need it.
+std::vector<std::string> ZonesThatReplace(const Pass& pass, const Instance& store);
 
 }  // namespace tikv_operator::reconcile

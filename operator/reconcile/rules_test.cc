@@ -55,6 +55,15 @@ TEST_F(PlacementRules, ComeAndGoWithTheField) {
   EXPECT_EQ(world_.PodUids(), pods);
 }
 
+TEST(LeftoverRules, OfAnEarlierSpecAreRemoved) {
+  World world(R"({"version": "1", "pd": {"replicas": 1}})");
+  world.pd().placement.emplace().satisfied = true;
+  world.pd().rules[spec::kRuleGroup] = {.group = spec::kRuleGroup, .rules = {{.id = "voters"}}};
+  ASSERT_TRUE(world.Settle());
+  EXPECT_FALSE(world.pd().rules.contains(spec::kRuleGroup));
+  EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
+}
+
 TEST_F(PlacementRules, ReportWhatPdSays) {
   pd_.placement.reset();
   EXPECT_EQ(Apply(kThreeZones), "False: Unsupported");
@@ -96,8 +105,9 @@ TEST_F(PlacementRules, ScaleInWaitsWhileTheyNeedEveryStore) {
   AddStoreInZoneD();
   Apply(R"({"placement": {"zones": ["a", "b", "c"], "learners": [{"zone": "d"}]}})");
   Apply(R"({"tikv": [{"replicas": 3}]})");
-  EXPECT_EQ(world_.Message("Blocked"),
-            "basic-tikv-3: the placement rules would lack a store in zone d");
+  EXPECT_THAT(
+      world_.Message("Blocked"),
+      testing::StartsWith("basic-tikv-3: the placement rules would lack a store in zone d. "));
   Apply(R"({"placement": {"learners": null, "ranges": [
       {"name": "r", "startKey": "61", "replicas": 4, "zones": ["a", "b", "c", "d"]}]}})");
   EXPECT_EQ(world_.Condition("Blocked"), "True: CannotRemoveStore");

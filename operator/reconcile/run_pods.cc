@@ -8,7 +8,9 @@
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/revision.h"
 #include "operator/spec/tidb.h"
+#include "operator/spec/user_metadata.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -187,6 +189,8 @@ void Run(Pass& pass, Instance* instance, bool wanted) {
   if (!wanted || !NeedsPod(pass, instance)) return;
   AwaitDns(pass, *instance);
   api::Json pod = PodOf(pass, *instance);
+  pod["metadata"]["annotations"][spec::kUnlabeledRevisionAnnotation] = instance->unlabeled_revision;
+  spec::AddUserMetadata(spec::LabelsOfTemplate(instance->group->spec.instance.pod), &pod);
   if (const auto& keys = pass.cluster.status.master_keys; !keys.empty())
     pod["metadata"]["annotations"][spec::kMasterKeyAnnotation] = keys.back();
   pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});

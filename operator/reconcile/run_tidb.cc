@@ -25,9 +25,21 @@ void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
   }
 }
 
+void EnsureSqlService(Pass& pass) {
+  if (const std::optional<api::SqlService>& wanted = pass.cluster.spec.tidb->external_service) {
+    const api::ExternalAccess access{"", wanted->type, wanted->annotations, wanted->source_ranges};
+    pass.Ensure(spec::ExternalService(spec::TidbService(pass.cluster), access, {}),
+                pass.seen.services);
+    return;
+  }
+  const std::string name = spec::TidbGroupName(pass.cluster) + spec::kExternalSuffix;
+  if (const api::Service* there = FindByName(pass.seen.services, name)) pass.EnsureDeleted(*there);
+}
+
 // Why working pods may not be replaced yet; empty if they may.
 std::string WhyStoresComeFirst(Pass& pass) {
   if (pass.spec_refused) return "a valid spec";
+  if (pass.cluster.spec.paused) return "the cluster to be resumed";
   for (const Instance* instance : pass.Instances()) {
     if (instance->outdated() || instance->to_take_over) return instance->meta.name + " to go first";
   }
@@ -184,6 +196,8 @@ void RunTidb(Pass& pass) {
   pass.Ensure(std::move(config_map), pass.seen.config_maps);
   pass.BeginTask();
   pass.Ensure(spec::TidbService(pass.cluster), pass.seen.services);
+  pass.BeginTask();
+  EnsureSqlService(pass);
   const int64_t min_available = std::max<int64_t>(pass.cluster.spec.tidb->replicas - 1, 0);
   pass.BeginTask();
   pass.Ensure(spec::Budget(pass.cluster, spec::kTidb, min_available), pass.seen.budgets);

@@ -70,7 +70,14 @@ std::vector<Slip> AllSlips() {
       {"/tikv/0/config", "server.addr = 'x'\nstorage.api-version = 2", kRolledBack},
       {"/tikv/0/podTemplate", json(R"({"spec": {"containers": [{"name": "tikv", "volumeMounts":
            [{"mountPath": "/var/lib/tikv", "subPath": "elsewhere"}]}]}})"),
-       kRolledBack},
+       kRefused},
+      {"/tikv/0/podTemplate",
+       json(R"({"spec": {"volumes": [{"name": "nvme", "emptyDir": {}}], "containers":
+           [{"name": "tikv", "volumeMounts": [{"name": "nvme", "mountPath": "/var/lib/tikv"}]}]}})"),
+       kRefused},
+      {"/tikv/0/config", "raft-engine.dir = '/tmp/../fast'", kRefused},
+      {"/tikv/0/resources", json(R"({"limits": {"memory": "1Mi"}})"), kRolledBack},
+      {"/tikv/0/replicas", 4, kCarriedOut},
       {"/tidb/replicas", -1, kRefused},
   };
   for (const std::string group : {"/pd", "/tikv/0", "/tidb"}) {
@@ -219,6 +226,39 @@ TEST(Slips, ThatOnlyARealPodShowsAreRolledBack) {
   }
 }
 
+TEST(Slips, AreNotProvedByAnEmptyStore) {
+  World world(R"({"version": "1"})");
+  ASSERT_TRUE(world.Settle());
+  world.EditSpec(R"({"tikv": [{"replicas": 4, "resources": {"limits": {"memory": "1Mi"}}}]})");
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(world.Condition("Blocked"), "True: ChangeRolledBack") << world.Log();
+  EXPECT_THAT(world.pd().StoresAway(), testing::IsEmpty());
+  EXPECT_THAT(world.complaints(), testing::IsEmpty());
+}
+
+TEST(Slips, ARenameMovesDataOnlyToClaims) {
+  const auto renamed = [](const char* mount) {
+    return R"({"tikv": [{"name": "fast", "podTemplate": {"spec": {"volumes": [{"name": "nvme", "emptyDir": {}}],
+        "containers": [{"name": "tikv", "volumeMounts": [)" +
+           std::string(mount) + "]}]}}}]}";
+  };
+  World world(R"({"version": "1"})");
+  ASSERT_TRUE(world.Settle());
+  for (const char* mount :
+       {R"({"name": "nvme", "mountPath": "/var/lib/tikv"})",
+        R"({"name": "nvme", "mountPath": "/var/lib/tikv/store/raft-engine/"})"}) {
+    world.EditSpec(renamed(mount));
+    ASSERT_TRUE(world.Settle());
+    EXPECT_THAT(world.Message("Blocked"), testing::HasSubstr("/var/lib/tikv/store/"));
+    EXPECT_EQ(world.Instances("TiKVGroup"), "basic-tikv");
+  }
+  world.EditSpec(renamed(R"({"mountPath": "/var/lib/tikv", "subPath": "elsewhere"})"));
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(world.Condition("Ready"), "True: AsWanted") << world.Log();
+  EXPECT_EQ(world.Instances("TiKVGroup"), "basic-fast");
+  EXPECT_THAT(world.complaints(), testing::IsEmpty());
+}
+
 TEST(Slips, DoNotKeepALostPodFromComingBack) {
   World world(R"({"version": "1", "pd": {"replicas": 1}})");
   ASSERT_TRUE(world.Settle());
@@ -248,12 +288,6 @@ TEST(Restart, WaitsUntilTheSuccessorPassesADryRun) {
   }
 }
 
-// Renaming a group creates stores.  World has no data under another mount path, so a store that
-// began there would lose its own right after it has registered, which no real one does.
-bool CanBeSimulated(const std::string& story) {
-  return story.find("tikw") == story.npos || story.find("elsewhere") == story.npos;
-}
-
 // Several slips at once, each edit at any moment of the one before, with operator crashes.
 TEST(RandomSlips, NeverCostAvailability) {
   const std::vector<Slip> all = AllSlips();
@@ -272,8 +306,7 @@ TEST(RandomSlips, NeverCostAvailability) {
         Slip slip;
         do {
           slip = all[random.Uniform(all.size())];
-        } while ((slip.outcome >= Outcome::kCarriedOut) != restarts ||
-                 !CanBeSimulated(story + slip.value.dump()));
+        } while ((slip.outcome >= Outcome::kCarriedOut) != restarts);
         story += "\n" + std::to_string(edit) + ": " + slip.path + " = " + slip.value.dump();
         slips.push_back(std::move(slip));
       }

@@ -53,8 +53,8 @@ bool AwaitsRebuild(const Pass& pass, const Member& member);
 void ReplaceLostVolumes(Pass& pass);
 // A claim with another UID is not lost: it may be a restored copy, which the server finds out.
 bool LostVolume(const Instance& instance);
-// Has others take the place of what people want away (by annotation or at PD), and of what PD gave
-// up.
+// Has others take the place of what people want away (by annotation, at PD or by a drain), and of
+// what has been down for too long.
 void ReplaceLost(Pass& pass);
 // Replaces an instance that shares a host or zone with too many others, if a free one exists.
 void RepairColocation(Pass& pass);
@@ -141,6 +141,8 @@ absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster);
 // Carries out spec.access.  Changes nothing in a paused cluster.
 void ManageAccess(Pass& pass);
 
+// Blocks for what no step has reported, but only a person can end.  ReportStatus calls it.
+void ReportWaits(Pass& pass);
 // Conditions, counts, the current step.
 void ReportStatus(Pass& pass);
 

@@ -91,7 +91,7 @@ std::string WhyFailed(const Pass& pass, const Instance& instance) {
 
 // How a change has fared in one group.
 struct Trial {
-  bool proven = false;  // A new pod serves.
+  bool proven = false;  // A new pod serves the data of an old one.
   bool pending = false;
   std::string failure;
 };
@@ -101,8 +101,10 @@ Trial TrialIn(const Pass& pass, const Group& group) {
   for (const Instance* instance : pass.Instances()) {
     if (instance->group != &group || instance->id.empty() || instance->leaving()) continue;
     const bool is_new = HasNewPod(*instance);
-    trial.proven |= is_new && pass.Settled(*instance);
-    trial.pending |= is_new || instance->outdated() || instance->to_take_over ||
+    const bool serves = is_new && pass.Settled(*instance);
+    // An empty store starts with too little memory, or on another folder.
+    trial.proven |= serves && !instance->pod->meta.Annotation(spec::kHasDataAnnotation).empty();
+    trial.pending |= (is_new && !serves) || instance->outdated() || instance->to_take_over ||
                      instance->pod == nullptr || instance->pod->meta.being_deleted();
     if (const std::string why = WhyFailed(pass, *instance); !why.empty()) {
       trial.failure = fmt::format("{} failed with the change: {}", instance->meta.name, why);

@@ -9,6 +9,7 @@
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/settings.h"
+#include "operator/spec/user_metadata.h"
 
 namespace tikv_operator::spec {
 namespace {
@@ -155,6 +156,7 @@ Json InstanceObject(const TikvCluster& cluster, const api::Resource& kind, const
 Json ServiceObject(const TikvCluster& cluster, const std::string& name, const Labels& labels,
                    const api::Owner& owner, Json spec) {
   Json out = Frame(api::kServices, cluster.meta.ns, name, labels, owner);
+  if (cluster.spec.services) AddUserMetadata(*cluster.spec.services, &out);
   if (!cluster.spec.ip_family_policy.empty())
     spec["ipFamilyPolicy"] = cluster.spec.ip_family_policy;
   out["spec"] = std::move(spec);
@@ -187,7 +189,8 @@ Json ExternalService(Json service, const api::ExternalAccess& access,
   Json& meta = service["metadata"];
   meta["name"] = meta["name"].get<std::string>() + kExternalSuffix;
   meta["annotations"] = access.annotations;
-  meta["annotations"]["external-dns.alpha.kubernetes.io/hostname"] = absl::StrJoin(hosts, ",");
+  if (!hosts.empty())
+    meta["annotations"]["external-dns.alpha.kubernetes.io/hostname"] = absl::StrJoin(hosts, ",");
   Json& spec = service["spec"];
   spec["type"] = access.service_type;
   spec["ports"] = Json::array({spec["ports"][0]});
@@ -234,6 +237,7 @@ Json ClaimObject(const TikvCluster& cluster, std::string_view component, const s
   out["metadata"]["labels"].erase(api::kAppInstanceLabel);
   out["metadata"]["annotations"] = api::PruneGuards();
   out["metadata"]["annotations"][kStorageAnnotation] = StorageText(storage);
+  if (cluster.spec.claims) AddUserMetadata(*cluster.spec.claims, &out);
   out["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
                  {"resources", {{"requests", {{"storage", storage.size}}}}}};
   if (!storage.class_name.empty()) out["spec"]["storageClassName"] = storage.class_name;

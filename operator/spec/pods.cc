@@ -1,5 +1,6 @@
 #include "operator/spec/pods.h"
 
+#include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -148,6 +149,24 @@ void AddPlacement(const PodInput& input, std::string_view component, Json* spec)
       Json::array({{{"weight", 100}, {"podAffinityTerm", term}}});
 }
 
+// After the user's overlay: terms are alternatives, so each of theirs needs the requirement.
+void RequireZones(const PodInput& input, Json* pod) {
+  const Json requirement = {{"key", input.zone_label}, {"operator", "In"}, {"values", input.zones}};
+  Json* terms = &(*pod)["spec"];
+  for (const char* name : {"affinity", "nodeAffinity",
+                           "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms"}) {
+    if (!terms->is_object()) *terms = Json::object();
+    terms = &(*terms)[name];
+  }
+  if (!terms->is_array() || terms->empty()) *terms = Json::array({Json::object()});
+  for (Json& term : *terms) {
+    if (!term.is_object()) continue;
+    if (!term["matchExpressions"].is_array()) term["matchExpressions"] = Json::array();
+    term["matchExpressions"].push_back(requirement);
+  }
+  (*pod)["metadata"]["annotations"][kZonesAnnotation] = absl::StrJoin(input.zones, ",");
+}
+
 Json SecurityContext(const api::ClusterSpec& cluster) {
   Json out = {{"runAsNonRoot", true},
               {"fsGroupChangePolicy", "OnRootMismatch"},
@@ -180,6 +199,7 @@ void AddIdentity(const PodInput& input, const Program& program, Json* metadata) 
   if (!input.id.empty()) {
     annotations[kClusterIdAnnotation] = cluster.status.cluster_id;
     annotations[kIdAnnotation] = input.id;
+    annotations[kHasDataAnnotation] = "true";
   }
   if (cluster.spec.external_access && !program.stateless) {
     annotations[kExternalHostAnnotation] = AdvertisedHost(cluster, name);
@@ -227,6 +247,7 @@ Json Pod(const PodInput& input, const Program& program) {
   if (!input.group.instance.pod.text.empty()) {
     out = Overlay(std::move(out), Json::parse(input.group.instance.pod.text, nullptr, false));
   }
+  if (!input.zones.empty()) RequireZones(input, &out);
   if (input.default_requests) AddDefaultRequests(program, &out);
   AddIdentity(input, program, &out["metadata"]);
   return out;

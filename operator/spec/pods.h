@@ -28,6 +28,10 @@ constexpr char kMasterKeyAnnotation[] = "tikv.org/master-key";
 constexpr char kCaAnnotation[] = "tikv.org/ca";
 // Set if it may only be scheduled apart from the others.
 constexpr char kRequiredSpreadAnnotation[] = "tikv.org/required-spread";
+// The zones that it is confined to, with commas between them.
+constexpr char kZonesAnnotation[] = "tikv.org/zones";
+// Set if its instance had joined the cluster before it was made.
+constexpr char kHasDataAnnotation[] = "tikv.org/has-data";
 // On a PDMember, with a new value: it is to go on without the others.  Its pod has the same value
 // while it runs with --force-new-cluster.
 constexpr char kForceAnnotation[] = "tikv.org/force-new-cluster";
@@ -59,6 +63,8 @@ struct PodInput {
   bool default_requests = true;
   std::string force_new_cluster;  // See kForceAnnotation.
   bool await_recovery = false;    // A founder gets its cluster from `tikv-ctl recover-pd`.
+  std::string zone_label;
+  std::vector<std::string> zones;  // If any, its node must have one of these values of that label.
 };
 
 // `founders` begin a cluster together, this one among them.  Without them the member joins the one

@@ -34,4 +34,15 @@ std::string RevisionOf(const api::ClusterSpec& cluster, std::string_view compone
   return HashOf(asked.dump());
 }
 
+std::string RevisionWithoutLabels(const api::ClusterSpec& cluster, std::string_view component,
+                                  api::Template instance, std::string_view restarts) {
+  api::Json pod = api::Json::parse(instance.pod.text, nullptr, false);
+  if (pod.contains("metadata") && pod["metadata"].is_object()) {
+    pod["metadata"].erase("labels");
+    if (pod["metadata"].empty()) pod.erase("metadata");
+  }
+  instance.pod.text = pod.is_object() && !pod.empty() ? pod.dump() : "";
+  return RevisionOf(cluster, component, instance, restarts);
+}
+
 }  // namespace tikv_operator::spec

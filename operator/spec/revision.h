@@ -18,4 +18,9 @@ std::string HashOf(std::string_view text);
 std::string RevisionOf(const api::ClusterSpec& cluster, std::string_view component,
                        const api::Template& instance, std::string_view restarts);
 
+// The same, whatever labels the pod template has.  A running pod takes those without a restart.
+std::string RevisionWithoutLabels(const api::ClusterSpec& cluster, std::string_view component,
+                                  api::Template instance, std::string_view restarts);
+constexpr char kUnlabeledRevisionAnnotation[] = "tikv.org/revision-without-labels";
+
 }  // namespace tikv_operator::spec

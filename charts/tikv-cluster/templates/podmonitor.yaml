@@ -12,13 +12,15 @@ spec:
     matchLabels: {tikv.org/cluster: {{ $name }}}
     matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}]
   podMetricsEndpoints:
-    {{- range $component, $port := dict "pd" "client" "tikv" "status" }}
+    {{- $ports := dict "pd" "client" "tikv" "status" }}
+    {{- if kindIs "map" $.Values.cluster.tidb }}{{ $_ := set $ports "tidb" "tidb-status" }}{{ end }}
+    {{- range $component, $port := $ports }}
     - port: {{ $port }}
       interval: {{ $.Values.metrics.podMonitor.interval }}
       {{- with include "tikv-cluster.monitorSecret" $ }}
       scheme: https
       tlsConfig:
-        serverName: {{ $name }}-pd.{{ $.Release.Namespace }}.svc
+        serverName: {{ $name }}-{{ ternary "tidb" "pd" (eq $component "tidb") }}.{{ $.Release.Namespace }}.svc
         ca: {secret: {name: {{ . }}, key: ca.crt}}
         cert: {secret: {name: {{ . }}, key: tls.crt}}
         keySecret: {name: {{ . }}, key: tls.key}

@@ -25,8 +25,9 @@ spec:
       reason: Forbidden
     - expression: request.operation != 'UPDATE' || object.?data[?'key'] == oldObject.?data[?'key']
       messageExpression: >-
-        'the volumes of TikvCluster ' + params.metadata.name +
-        ' are encrypted with this key: to rotate it, create another secret, and name this one as spec.encryption.previousSecretName'
+        'the volumes or backups of TikvCluster ' + params.metadata.name +
+        ' are encrypted with this key: to rotate it, create another secret, and name this one as spec.encryption.previousSecretName' +
+        ' or spec.backup.previousEncryptionSecretName'
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

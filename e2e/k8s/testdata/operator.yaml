@@ -36,7 +36,7 @@ metadata:
     helm.sh/chart: tikv-operator-VERSION
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Topology labels of nodes, and whether they are cordoned.
+# Topology labels of nodes, whether they are cordoned, and which volumes are tied to them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -51,6 +51,7 @@ metadata:
     helm.sh/chart: tikv-operator-VERSION
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [persistentvolumes], verbs: [get]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
 # Clusters and the resources that they own.
@@ -453,8 +454,9 @@ spec:
       reason: Forbidden
     - expression: request.operation != 'UPDATE' || object.?data[?'key'] == oldObject.?data[?'key']
       messageExpression: >-
-        'the volumes of TikvCluster ' + params.metadata.name +
-        ' are encrypted with this key: to rotate it, create another secret, and name this one as spec.encryption.previousSecretName'
+        'the volumes or backups of TikvCluster ' + params.metadata.name +
+        ' are encrypted with this key: to rotate it, create another secret, and name this one as spec.encryption.previousSecretName' +
+        ' or spec.backup.previousEncryptionSecretName'
       reason: Forbidden
 ---
 # Source: tikv-operator/templates/deletion.yaml

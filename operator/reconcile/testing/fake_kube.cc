@@ -124,6 +124,7 @@ absl::Status FakeKube::Do(const Apply& action) {
   if (there == nullptr) {
     if (!uid.empty()) return tikv::Aborted("it is gone");
     Create(action.object);
+    applied_[ref] = api::At(action.object, {"metadata", "annotations"});
     return absl::OkStatus();
   }
   if (!uid.empty() && uid != Uid(*there)) return tikv::Aborted("it is another one");
@@ -134,6 +135,8 @@ absl::Status FakeKube::Do(const Apply& action) {
   }
   // Annotations of other people stay.
   Json annotations = (*there)["metadata"].value("annotations", Json::object());
+  for (const auto& own : applied_[ref].items()) annotations.erase(own.key());
+  applied_[ref] = api::At(next, {"metadata", "annotations"});
   annotations.update(next["metadata"].value("annotations", Json::object()));
   next["metadata"]["annotations"] = std::move(annotations);
   if (there->contains("status")) next["status"] = (*there)["status"];

@@ -55,6 +55,7 @@ class FakeKube {
   bool MayEvict(const api::Json& pod);
 
   std::map<api::Ref, api::Json> objects_;
+  std::map<api::Ref, api::Json> applied_;  // The annotations of each one's last Apply.
   int last_uid_ = 0, last_version_ = 0;
 };
 

@@ -40,22 +40,32 @@ std::vector<api::Node> FakeScheduler::Nodes() const {
     shown.meta.name = shown.meta.labels[spec::kHostnameLabel] = name;
     if (!node.zone.empty()) shown.meta.labels[kZoneLabel] = node.zone;
     shown.ready = node.ready;
+    shown.cordoned = node.cordoned;
     if (!node.ready) shown.taints = {"node.kubernetes.io/unreachable"};
   }
   return out;
 }
 
-bool FakeScheduler::Satisfies(const std::string& node, const Json& constraint,
+bool FakeScheduler::IsEligible(const std::string& node, const Json& pod) const {
+  const Json zones = pod.value(
+      "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms/0/matchExpressions/0/values"_json_pointer,
+      Json());
+  const Node& machine = nodes.at(node);
+  return machine.ready && !machine.cordoned &&
+         (zones.is_null() || std::count(zones.begin(), zones.end(), machine.zone) > 0);
+}
+
+bool FakeScheduler::Satisfies(const std::string& node, const Json& wanted, const Json& constraint,
                               const std::vector<Json*>& pods) const {
   if (constraint["whenUnsatisfiable"] != "DoNotSchedule") return true;
   const std::string key = constraint["topologyKey"];
   std::map<std::string, int> counts;
   for (const auto& [name, other] : nodes) {
-    if (other.ready) counts[LabelOf(name, key)] = 0;
+    if (IsEligible(name, wanted)) counts[LabelOf(name, key)] = 0;
   }
   for (const Json* pod : pods) {
     const std::string at = (*pod)["spec"].value("nodeName", "");
-    if (at.empty() || !nodes.at(at).ready) continue;
+    if (at.empty() || !IsEligible(at, wanted)) continue;
     counts[LabelOf(at, key)] += IsCounted(constraint["labelSelector"], *pod) ? 1 : 0;
   }
   int least = std::ssize(counts) < constraint.value("minDomains", 1) ? 0 : INT32_MAX;
@@ -70,12 +80,12 @@ absl::StatusOr<std::string> FakeScheduler::Pick(const Json& pod, const std::stri
   for (const auto& entry : nodes) {
     const std::string& name = entry.first;
     const bool elsewhere = node_of_disk_.contains(disk) && node_of_disk_[disk] != name;
-    if (!entry.second.ready || entry.second.full || elsewhere) continue;
+    if (!IsEligible(name, pod) || entry.second.full || elsewhere) continue;
     if (entry.second.crowded && pod.dump().find("default-requests") != std::string::npos) {
       refusal = tikv::NotFound("Insufficient memory");
       continue;
     }
-    const auto satisfied = [&](const Json& one) { return Satisfies(name, one, pods); };
+    const auto satisfied = [&](const Json& one) { return Satisfies(name, pod, one, pods); };
     if (!std::all_of(constraints.begin(), constraints.end(), satisfied)) {
       refusal = tikv::NotFound("nodes didn't match pod topology spread constraints");
       continue;

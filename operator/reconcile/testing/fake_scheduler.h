@@ -22,18 +22,24 @@ class FakeScheduler {
     std::string zone;
     bool ready = true, full = false;
     bool crowded = false;  // It takes only pods without requests.
+    bool cordoned = false;
   };
   std::map<std::string, Node> nodes;
 
   bool in_use() const { return !nodes.empty(); }
   std::vector<api::Node> Nodes() const;
+  // Empty until a pod has used it.
+  std::string NodeOfDisk(const std::string& disk) const {
+    return node_of_disk_.contains(disk) ? node_of_disk_.at(disk) : "";
+  }
   // The error is the scheduler's message.
   absl::StatusOr<std::string> Pick(const api::Json& pod, const std::string& disk,
                                    const std::vector<api::Json*>& pods);
 
  private:
   std::string LabelOf(const std::string& node, const std::string& key) const;
-  bool Satisfies(const std::string& node, const api::Json& constraint,
+  bool IsEligible(const std::string& node, const api::Json& pod) const;
+  bool Satisfies(const std::string& node, const api::Json& wanted, const api::Json& constraint,
                  const std::vector<api::Json*>& pods) const;
 
   std::map<std::string, std::string> node_of_disk_;

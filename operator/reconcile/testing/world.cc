@@ -15,7 +15,16 @@ namespace {
 using api::Json;
 
 constexpr absl::Duration kTick = absl::Seconds(5);
+constexpr char kElsewhere[] = "elsewhere";
 constexpr int kQuietPasses = 8, kMostPasses = 3000;
+
+// The others come before a write in every pass, until that has been done.
+bool Writes(const Action& action) {
+  if (const auto* call = std::get_if<PdCall>(&action))
+    return !std::holds_alternative<pdapi::ReserveStop>(call->call);
+  return !std::holds_alternative<Event>(action) && !std::holds_alternative<DryRun>(action) &&
+         !std::holds_alternative<Probe>(action);
+}
 
 std::string NameOf(const Json& object) { return object["metadata"]["name"]; }
 std::string MachineOf(const std::string& instance) { return "machine-of-" + instance; }
@@ -110,6 +119,22 @@ void World::DrainNode(const std::string& instance) {
   cordoned_[(*Find("Pod", instance))["spec"]["nodeName"]] = now_;
 }
 
+void World::Drain(const std::string& node) {
+  scheduler_.nodes.at(node).cordoned = true;
+  cordoned_[node] = api::kNever;
+  EvictFrom(node);
+}
+
+void World::DeleteNode(const std::string& node) {
+  for (const api::Pod& pod : kube_.Parse<api::Pod>()) {
+    if (pod.node != node) continue;
+    excused_.insert(pod.meta.name);
+    kube_.Remove(api::RefTo(pod));
+  }
+  scheduler_.nodes.erase(node);
+  cordoned_.erase(node);
+}
+
 void World::EvictFrom(const std::string& node) {
   for (const api::Pod& pod : kube_.Parse<api::Pod>()) {
     if (pod.node != node || pod.meta.being_deleted()) continue;
@@ -174,6 +199,12 @@ Observed World::Look() {
   out.stores = kube_.Parse<api::TikvStore>();
   out.pods = kube_.Parse<api::Pod>();
   out.claims = kube_.Parse<api::Claim>();
+  for (api::Claim& claim : out.claims) {
+    if (!shows_volumes) break;
+    api::PersistentVolume& volume = out.volumes[claim.volume = claim.meta.uid];
+    volume.node_label = spec::kHostnameLabel;
+    volume.node = scheduler_.NodeOfDisk(DiskOf(claim.meta.Label(api::kInstanceLabel)));
+  }
   out.config_maps = kube_.Parse<api::ConfigMap>();
   out.services = kube_.Parse<api::Service>();
   out.budgets = kube_.Parse<api::DisruptionBudget>();
@@ -188,7 +219,7 @@ Observed World::Look() {
     node.ready = !off_.contains(pod.meta.name);
     out.nodes.push_back(std::move(node));
   }
-  out.pd = pd_.Look(now_, ManagesRules(out.cluster));
+  out.pd = pd_.Look(now_, NeedsToSeeRules(out.cluster));
   if (!out.pd) out.pd_error = "no quorum";
   out.ca = ca;
   out.failures = failures_;
@@ -203,6 +234,8 @@ void World::Carry(const Configure& action) {
   const std::string refusal =
       faulty ? "unknown key no-such-key" : (fixed ? "server.addr cannot be changed" : "");
   if (refusal.empty() && body.is_object()) told_[action.who].update(body);
+  if (const size_t query = action.url.find("?reset="); query != std::string::npos)
+    told_[action.who].erase(action.url.substr(query + 7));
   if (refusal.empty() && !body.is_object()) told_[action.who] = body;
   configured_.push_back({action.who, action.config, refusal});
 }
@@ -229,7 +262,8 @@ absl::Status World::Carry(const Action& action) {
                     (a->ref.kind == "PersistentVolumeClaim" ||
                      (a->ref.kind == "Pod" && (*claim)["metadata"].contains("deletionTimestamp")));
   const std::string disk = DiskOf(instance);
-  if (ends && !disk.empty() && pd_.Needs(disk) && !tearing_down_ && !excused_.contains(instance)) {
+  const bool needed = !disk.empty() && (pd_.Needs(disk) || pd_.Needs(disk + kElsewhere));
+  if (ends && needed && !tearing_down_ && (a->ref.kind != "Pod" || !excused_.contains(instance))) {
     Complain("deleted a disk with data, " + a->ref.name);
   }
   return unless(kube_.Do(*a));
@@ -251,10 +285,7 @@ bool World::Pass() {
       }
       if (!status.ok() && task.required) return changed;
       if (!status.ok()) break;
-      const bool writes = !std::holds_alternative<Event>(action) &&
-                          !std::holds_alternative<DryRun>(action) &&
-                          !std::holds_alternative<Probe>(action);
-      if (!writes) continue;
+      if (!Writes(action)) continue;
       changed = true;
       if (++actions_ != crash_at_ && !crash_always_) continue;
       // Answers are lost with it; but who dies before every single one never learns anything.
@@ -270,6 +301,11 @@ bool World::Runs(const Json& pod) {
          !pod["metadata"].contains("deletionTimestamp") && !off_.contains(NameOf(pod));
 }
 
+std::string World::FolderOf(const Json& pod) {
+  const bool elsewhere = Has(pod["spec"]["containers"][0]["volumeMounts"], kElsewhere);
+  return DiskOf(NameOf(pod)) + (elsewhere ? kElsewhere : "");
+}
+
 // How the pod's own container ends; null if it runs.
 Json World::ExitOf(const Json& pod) {
   const Json& container = pod["spec"]["containers"][0];
@@ -281,8 +317,10 @@ Json World::ExitOf(const Json& pod) {
   if (Has(container["image"], "crashing") || Has((*config)["data"], "api-version = 2"))
     return Exit(1, "boom");
   const std::string expected = pod["metadata"]["annotations"].value(spec::kIdAnnotation, "");
-  const bool elsewhere = Has(container["volumeMounts"], "elsewhere");
-  const std::string found = expected.empty() || elsewhere ? "" : pd_.IdOn(DiskOf(NameOf(pod)));
+  const bool has_data = pod["metadata"]["annotations"].contains(spec::kHasDataAnnotation);
+  if (has_data && Has(container.value("resources", Json()), "\"1Mi"))
+    return Exit(137, "boom, out of memory");
+  const std::string found = expected.empty() ? "" : pd_.IdOn(FolderOf(pod));
   if (found == expected) return nullptr;
   return found.empty() ? Exit(spec::kExitNoData, "boom, no data")
                        : Exit(spec::kExitForeignData, "the data of another");
@@ -348,6 +386,7 @@ void World::RunPod(Json* pod) {
 }
 
 void World::ReportPod(Json* pod) {
+  if (!(*pod)["spec"].contains("nodeName")) return;  // No kubelet has seen it.
   const std::set<std::string> away = pd_.StoresAway();
   bool ready = Runs(*pod) && pd_.HasQuorum() && !away.contains(NameOf(*pod));
   if (ComponentOf(*pod) == "pd" && ready) {
@@ -383,7 +422,7 @@ void World::Tick() {
     if (!Runs(*pod)) continue;
     const std::string name = NameOf(*pod);
     if (DiskOf(name).empty()) continue;
-    Process process{name, DiskOf(name), (*pod)["spec"]["containers"][0]["args"]};
+    Process process{name, FolderOf(*pod), (*pod)["spec"]["containers"][0]["args"]};
     const bool pd = (*pod)["metadata"]["labels"][api::kComponentLabel] == "pd";
     (pd ? members : stores).push_back(std::move(process));
   }
@@ -404,10 +443,20 @@ void World::Complain(const std::string& text) {
   pd_.complaints.push_back(fmt::format("after {} actions: {}", actions_, text));
 }
 
+void World::WatchConditions(const Json& cluster) {
+  std::set<std::string> hold;
+  for (const Json& condition : api::At(cluster, {"status", "conditions"})) {
+    if (condition["status"] == "True") hold.insert(condition["type"].get<std::string>());
+  }
+  if (hold.contains("Ready") && !hold.contains("Available"))
+    Complain("it is Ready, but not Available");
+}
+
 // No store is taken down while another one is away, and PD keeps its quorum.
 void World::Watch() {
   const Json* cluster = Find("TikvCluster", "basic");
   tearing_down_ = cluster == nullptr || (*cluster)["metadata"].contains("deletionTimestamp");
+  if (cluster != nullptr) WatchConditions(*cluster);
   const std::set<std::string> away = pd_.StoresAway();
   if (tearing_down_ || (*cluster)["spec"].value("stopped", false)) {
     away_ = away;

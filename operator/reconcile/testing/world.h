@@ -16,7 +16,9 @@ namespace tikv_operator::reconcile {
 // Words in a spec make things fail.  An image with "missing" cannot be pulled, and one with
 // "crashing" passes --config-check but does not run.  A configuration with "capacty" fails the
 // check, and one with "api-version = 2" passes it but does not run.  Hosts with "typo" do not
-// resolve. The storage class "fixed" cannot grow, and "standrad" does not exist.
+// resolve.  With "1Mi" among its resources, only a server without data runs.  A mount with
+// "elsewhere" leads to another folder of the disk.  The storage class "fixed" cannot grow, and
+// "standrad" does not exist.
 //
 // Not thread-safe.  A copy goes its own way.
 class World {
@@ -51,6 +53,9 @@ class World {
   void FailSidecars(const std::string& image) { failing_sidecar_ = image; }
   // As `kubectl drain` does it: no new pods, and those that are there are evicted once they may.
   void DrainNode(const std::string& instance);
+  // These two need the scheduler's nodes.  The drain evicts from its first moment.
+  void Drain(const std::string& node);
+  void DeleteNode(const std::string& node);
   // A claim made from a copy of what `from` has now, or an empty one.
   std::string CopyDisk(const std::string& from) { return DiskOf(from); }
   void RestoreDisk(const std::string& instance, const std::string& copy);
@@ -83,7 +88,8 @@ class World {
   // What the operator sees now.
   Observed Look();
 
-  std::string ca;  // As in Observed.
+  std::string ca;              // As in Observed.
+  bool shows_volumes = false;  // The operator can read that the scheduler's volumes are local.
 
   int actions() const { return actions_; }
   std::string Log(size_t lines = 60) const;  // What the operator did last.
@@ -95,6 +101,7 @@ class World {
   absl::Status Carry(const Action& action);
   void Carry(const Configure& action);
   std::string DiskOf(const std::string& instance);
+  std::string FolderOf(const api::Json& pod);
   api::Json ExitOf(const api::Json& pod);
   void StartContainers(api::Json* pod);
   void Tick();
@@ -103,6 +110,7 @@ class World {
   bool Runs(const api::Json& pod);
   void EvictFrom(const std::string& node);
   void Watch();
+  void WatchConditions(const api::Json& cluster);
   void Complain(const std::string& text);
 
   int crash_at_ = 0;

@@ -275,14 +275,15 @@ spec:
                         promote: {type: boolean, description: "Ends the primary's backups in the storage, applies the rest and accepts writes. Removing the field undoes nothing."}
                         detach: {type: boolean, description: "Makes the promotion leave the storage and the primary's backups alone, for a drill or a lost bucket."}
                 failover:
-                  description: Automatic replacement of stores that stay down.
+                  description: Automatic replacement of stores and PD members.
                   type: object
                   default: {}
                   properties:
-                    enabled: {type: boolean, default: true, description: Whether such stores are replaced.}
+                    enabled: {type: boolean, default: true, description: Whether those that stay down are replaced.}
+                    moveOnDrain: {type: boolean, description: 'Whether an instance with a local volume is replaced when its node is cordoned. The drain waits until its data has moved.'}
                     repairColocation: {type: boolean, default: true, description: 'Whether an instance is replaced when one host or zone holds a majority of the replicas and a free one exists.'}
                     after:
-                      description: Time to wait after PD marks the store Down, which by default takes 30 minutes.
+                      description: Time to wait after PD marks a store Down, which by default takes 30 minutes. A PD member gets as long.
                       type: string
                       default: 5m
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
@@ -343,6 +344,18 @@ spec:
                     serviceType: {type: string, enum: [LoadBalancer, ClusterIP], default: LoadBalancer, description: Type of these services.}
                     annotations: {type: object, additionalProperties: {type: string}, description: 'Annotations of these services, for example to ask for an internal load balancer.'}
                     sourceRanges: {type: array, maxItems: 64, items: {type: string, maxLength: 64}, description: 'Client addresses that the load balancers admit, in CIDR notation. They must include the pods and nodes, which use these names too.'}
+                claims:
+                  description: Labels and annotations for the volume claims.
+                  type: object
+                  properties:
+                    labels: {type: object, maxProperties: 64, additionalProperties: {type: string, maxLength: 63}, description: Labels to add.}
+                    annotations: {type: object, maxProperties: 64, additionalProperties: {type: string, maxLength: 1024}, description: Annotations to add.}
+                services:
+                  description: Labels and annotations for the services inside Kubernetes.
+                  type: object
+                  properties:
+                    labels: {type: object, maxProperties: 64, additionalProperties: {type: string, maxLength: 63}, description: Labels to add.}
+                    annotations: {type: object, maxProperties: 64, additionalProperties: {type: string, maxLength: 1024}, description: Annotations to add.}
                 arbitraryUID:
                   description: If true, pods have no fixed user or group ID, as OpenShift requires.
                   type: boolean
@@ -463,10 +476,18 @@ spec:
                 tidb:
                   description: TiDB servers, behind the service <cluster>-tidb on port 4000. If unset, there are none.
                   type: object
-                  required: [image]
                   properties:
                     replicas: {type: integer, format: int64, minimum: 0, maximum: 100, default: 2, description: Number of TiDB servers.}
-                    image: {type: string, minLength: 1, maxLength: 512, description: 'Image with its tag, whose entrypoint is tidb-server.'}
+                    image: {type: string, minLength: 1, maxLength: 512, default: 'pingcap/tidb:v8.5.3', description: 'Image with its tag, whose entrypoint is tidb-server.'}
+                    externalService:
+                      description: Adds the service <cluster>-tidb-external for SQL clients outside Kubernetes.
+                      type: object
+                      x-kubernetes-validations:
+                        - {rule: self.type == 'LoadBalancer' || !has(self.sourceRanges), message: sourceRanges applies only to load balancers}
+                      properties:
+                        type: {type: string, enum: [LoadBalancer, NodePort], default: LoadBalancer, description: Type of the service.}
+                        annotations: {type: object, additionalProperties: {type: string}, description: 'Its annotations, for example to ask for an internal load balancer.'}
+                        sourceRanges: {type: array, maxItems: 64, items: {type: string, maxLength: 64}, description: 'Client addresses that the load balancer admits, in CIDR notation.'}
                     config: {type: string, maxLength: 65536, description: Contents of TiDB's TOML configuration file. Any change replaces the pods.}
                     resources: *resources
                     podTemplate: *podTemplate

@@ -28,6 +28,7 @@ spec:
         - {name: Regions, type: integer, jsonPath: '.status.regions'}
         - {name: Leaving, type: boolean, jsonPath: '.spec.offline'}
         - {name: Moved, type: integer, jsonPath: '.status.removal.percent'}
+        - {name: Progress, type: string, jsonPath: '.status.progress'}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
@@ -92,6 +93,7 @@ spec:
                   properties:
                     node: {type: string, description: 'The cordoned node, or "*" if the eviction was requested.'}
                     since: {type: string, format: date-time, description: Start time.}
+                progress: {type: string, description: 'How far filling, draining or repair has come, and the time left.'}
                 removal:
                   description: Present while the store's data is moving to other stores.
                   type: object

@@ -1,0 +1,94 @@
+package k8s
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"e2e/k8s/testbed"
+)
+
+// startNodePool runs the cluster on nodes 2 to 4, with local volumes.  Node 1 is the system pool: it has DNS, the
+// operator and the test's way to services.
+func startNodePool(t *testing.T) *kubernetes {
+	k := startKubernetes(t, 25*time.Minute, func(o *testbed.Options) { o.Nodes = 1 })
+	k.installOperator()
+	k.sh("kubectl taint node node-1 pool=system:NoSchedule")
+	for range 3 {
+		k.addNode()
+	}
+	k.sh(threeMembers)
+	return k
+}
+
+func (k *kubernetes) addNode() {
+	k.Helper()
+	name := fmt.Sprint("node-", len(k.Nodes)+1)
+	node, err := k.AddNode(len(k.Nodes) + 1)
+	k.check(err)
+	for _, archive := range k.Opts.Images {
+		k.check(node.Load(k.ctx, archive))
+	}
+	k.sh(fmt.Sprintf("kubectl wait node/%[1]s --for=create --timeout=2m; kubectl wait node/%[1]s --for=condition=Ready --timeout=2m", name))
+}
+
+// deleteNode ends the machine, and returns once the cluster is whole without it.
+func (k *kubernetes) deleteNode(node *testbed.Node) {
+	k.Helper()
+	k.check(node.PowerOff())
+	k.sh("kubectl delete node " + node.Name)
+	k.until("no claim on "+node.Name, func() error {
+		var claims struct {
+			Items []struct {
+				Metadata struct{ Annotations map[string]string }
+			}
+		}
+		err := k.Get("/api/v1/namespaces/default/persistentvolumeclaims", &claims)
+		for _, claim := range claims.Items {
+			if claim.Metadata.Annotations["volume.kubernetes.io/selected-node"] == node.Name {
+				return fmt.Errorf("there is one")
+			}
+		}
+		return err
+	})
+	k.members(3)
+}
+
+// TestDrainedNodes replaces every node as a cloud's upgrade does.  No request fails.
+func TestDrainedNodes(t *testing.T) {
+	k := startNodePool(t)
+	k.checkArgoHealth()
+	k.sh(`kubectl patch tikvcluster/basic --type=merge -p '{"spec": {"failover": {"moveOnDrain": true}}}'`)
+	for _, budget := range []string{"pdb/basic-pd", "pdb/basic-tikv"} {
+		k.awaitField(budget, ".status.disruptionsAllowed", "0")
+	}
+	table := k.fillTable(pdAddress)
+	load := startLoad(t, pdAddress, 10*time.Second)
+	for _, node := range slices.Clone(k.Nodes[1:]) {
+		k.addNode()
+		k.sh("kubectl drain --timeout=5m " + node.Name)
+		if stores := k.sh("kubectl exec service/basic-pd -c pd -- tikv-ctl store list"); strings.Count(stores, " Up ") != 3 {
+			t.Errorf("the drain ended before the data had moved:\n%s", stores)
+		}
+		k.deleteNode(node)
+		load.progress(t)
+	}
+	load.stop(t)
+	k.check(table.CheckScans(k.ctx, false))
+}
+
+// TestDeletedNodes loses every node without warning, each once the cluster is ready again.
+func TestDeletedNodes(t *testing.T) {
+	k := startNodePool(t)
+	table := k.fillTable(pdAddress)
+	load := startLoad(t, pdAddress, time.Minute)
+	for _, node := range slices.Clone(k.Nodes[1:]) {
+		k.addNode()
+		k.deleteNode(node)
+		load.progress(t)
+	}
+	load.stop(t)
+	k.check(table.CheckScans(k.ctx, false))
+}

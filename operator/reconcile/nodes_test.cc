@@ -1,0 +1,104 @@
+// Nodes with local volumes come and go, and nobody helps.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/testing/world.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+using testing::HasSubstr;
+
+class LocalVolumes : public testing::TestWithParam<bool> {
+ protected:
+  void SetUp() override {
+    nodes_ = {{"a", {"z1"}}, {"b", {"z2"}}, {"c", {"z3"}}};
+    world_.shows_volumes = true;
+    world_.pd().placement.emplace().satisfied = true;
+    ASSERT_TRUE(world_.Settle());
+    if (GetParam()) world_.CrashAlways();
+  }
+  void TearDown() override { EXPECT_THAT(world_.complaints(), testing::IsEmpty()) << world_.Log(); }
+
+  std::string Apply(const std::string& spec = "{}") {
+    world_.EditSpec(spec);
+    EXPECT_TRUE(world_.Settle()) << world_.Log();
+    return world_.Condition("Ready");
+  }
+  int64_t PodsOn(const std::string& node) {
+    return std::ranges::count(world_.Look().pods, node, &api::Pod::node);
+  }
+
+  World world_{R"({"version": "1"})"};
+  std::map<std::string, FakeScheduler::Node>& nodes_ = world_.scheduler().nodes;
+};
+
+INSTANTIATE_TEST_SUITE_P(OperatorDies, LocalVolumes, testing::Bool());
+
+TEST_P(LocalVolumes, EveryNodeIsDeletedWithoutWarning) {
+  for (const std::string node : {"a", "b", "c"}) {
+    nodes_["new-" + node] = nodes_[node];
+    world_.DeleteNode(node);
+    ASSERT_EQ(Apply(), "True: AsWanted") << world_.Log();
+    EXPECT_EQ(PodsOn("new-" + node), 2);
+  }
+}
+
+TEST_P(LocalVolumes, EveryDrainWaitsUntilTheDataHasMoved) {
+  Apply(R"({"failover": {"moveOnDrain": true}})");
+  for (const std::string node : {"a", "b", "c"}) {
+    nodes_["new-" + node] = nodes_[node];
+    world_.Drain(node);
+    for (int pass = 0; pass < 1000 && PodsOn(node) > 0; ++pass) {
+      world_.Run(1);
+      ASSERT_THAT(world_.pd().StoresAway(), testing::IsEmpty()) << world_.Log();
+    }
+    ASSERT_EQ(PodsOn(node), 0) << world_.Log();
+    world_.DeleteNode(node);
+    ASSERT_EQ(Apply(), "True: AsWanted") << world_.Log();
+    EXPECT_EQ(PodsOn("new-" + node), 2);
+  }
+  EXPECT_EQ(Apply(R"({"version": "2"})"), "True: AsWanted") << "closed budgets stop no restart";
+}
+
+TEST_P(LocalVolumes, AMoveIsTakenBackWithTheCordon) {
+  Apply(R"({"failover": {"moveOnDrain": true}})");
+  for (auto& [name, node] : nodes_) node.full = true;
+  nodes_["a"].cordoned = true;
+  Apply();
+  EXPECT_THAT(world_.Instances("TikvStore"), HasSubstr("basic-tikv-3"));
+  nodes_["a"].cordoned = false;
+  EXPECT_EQ(Apply(), "True: AsWanted") << world_.Log();
+  EXPECT_EQ(world_.Instances("TikvStore"), "basic-tikv-0 basic-tikv-1 basic-tikv-2");
+  EXPECT_EQ(world_.Instances("PDMember"), "basic-pd-0 basic-pd-1 basic-pd-2");
+}
+
+TEST_P(LocalVolumes, ALostQuorumNamesTheCommandAndKeepsTheClaims) {
+  const std::string claims = world_.Instances("PersistentVolumeClaim");
+  world_.DeleteNode("a");
+  world_.DeleteNode("b");
+  world_.Skip(absl::ZeroDuration());
+  Apply();
+  EXPECT_THAT(world_.Message("Blocked"), HasSubstr("kubectl tikv recover-pd"));
+  nodes_["a"] = {"z1"};
+  nodes_["b"] = {"z2"};
+  EXPECT_EQ(Apply(), "True: AsWanted") << world_.Log();
+  EXPECT_EQ(world_.Instances("PersistentVolumeClaim"), claims);
+}
+
+TEST_P(LocalVolumes, AReplacementWaitsInTheZoneThatTheRulesNeed) {
+  Apply(R"({"placement": {"zones": ["z1", "z2", "z3"]}})");
+  world_.DeleteNode("c");
+  Apply();
+  world_.Skip(absl::Minutes(10));
+  Apply();
+  EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "");
+  EXPECT_EQ(world_.Condition("Blocked"), "True: NoNodeFits");
+  nodes_["late"] = {"z3"};
+  Apply();
+  EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "late");
+  EXPECT_EQ(world_.Instances("TikvStore"), "basic-tikv-0 basic-tikv-1 basic-tikv-3");
+}
+
+}  // namespace
+}  // namespace tikv_operator::reconcile
