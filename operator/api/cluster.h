@@ -68,7 +68,7 @@ struct SqlService {
 // TiDB servers, which keep no data of their own.
 struct TidbSpec {
   int64_t replicas = 2;
-  std::string image;  // The CRD has a default.
+  std::string image = "pingcap/tidb:v8.5.3";
   std::string config;
   RawJson resources, pod;
   std::optional<SqlService> external_service;

@@ -35,7 +35,7 @@ constexpr char kFiveMembers[] = R"({"version": "1", "pd": {"replicas": 5}})";
 constexpr char kMembers012[] = "basic-pd-0 basic-pd-1 basic-pd-2";
 constexpr char kStores012[] = "basic-tikv-0 basic-tikv-1 basic-tikv-2";
 
-std::vector<Flow> AllFlows() {
+std::vector<Flow> PlannedFlows() {
   return {
       {"ScaleOut", kThree, [](World& w) { w.EditSpec(R"({"tikv": [{"replicas": 4}]})"); },
        kMembers012, "basic-tikv-0 basic-tikv-1 basic-tikv-2 basic-tikv-3"},
@@ -106,6 +106,11 @@ std::vector<Flow> AllFlows() {
          w.DrainNode("basic-tikv-1");
        },
        kMembers012, kStores012},
+  };
+}
+
+std::vector<Flow> FlowsAfterMishaps() {
+  return {
       {"DiskOfAMemberLost", kThree, [](World& w) { w.LoseDisk("basic-pd-1"); },
        "basic-pd-0 basic-pd-2 basic-pd-3", kStores012},
       {"MemberRemovedAtPd", kThree,
@@ -157,6 +162,12 @@ std::vector<Flow> AllFlows() {
        },
        kMembers012, "basic-tikv-1 basic-tikv-2 basic-tikv-3"},
   };
+}
+
+std::vector<Flow> AllFlows() {
+  std::vector<Flow> flows = PlannedFlows();
+  for (Flow& flow : FlowsAfterMishaps()) flows.push_back(std::move(flow));
+  return flows;
 }
 
 class FlowTest : public testing::TestWithParam<Flow> {
