@@ -235,7 +235,7 @@ var processGroups = []Group{{
 		availability("return", "TestCatchUp|TestColdRegions|TestNextStore|TestFollowerRead", "-test.parallel=2").with(Core),
 		availability("slow", slowStores, "-test.parallel=2"),
 		availability("partial", "TestRemoval|TestMove|TestLease|WithoutPd", "-test.parallel=3").sharded(),
-		availability("commands", "TestOkToStop|TestCheck").sharded(),
+		availability("commands", "TestOkToStop|TestOnlyOneCaller|TestCheck").sharded(),
 		availability("rolling", "TestRollingRestart").with(Core),
 		availability("churn", "TestChurn").with(Alone),
 	},

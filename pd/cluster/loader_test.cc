@@ -88,6 +88,22 @@ TEST_F(ClusterTest, ANewLeaderGoesOnWithWhatWasDurable) {
   });
 }
 
+// As when a member last led, or the cluster was bootstrapped, before all stores were replaced.
+TEST_F(ClusterTest, ANewLeaderServesNoRegionWhoseStoresAreAllGone) {
+  Bootstrap();
+  Settle();
+  sim_.RunFor(seconds(5));
+  Reelect();
+  ASSERT_EQ(cluster_->regions().Scan("", "", 0).size(), 1u);
+  metapb::Store removed = StoreMeta(1);
+  removed.set_state(metapb::Tombstone);
+  meta::Txn txn;
+  txn.then.push_back(meta::Op::Put(cluster_->keys().Store(1), removed.SerializeAsString()));
+  meta_.Commit(std::move(txn), [](absl::StatusOr<meta::TxnResult>) {});
+  Reelect();
+  EXPECT_TRUE(cluster_->regions().Scan("", "", 0).empty());
+}
+
 TEST_F(ClusterTest, TheConfigurationFileCountsUntilChanged) {
   cluster_.reset();
   FakeMetaStore fresh(43);

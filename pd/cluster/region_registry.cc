@@ -178,14 +178,23 @@ void RegionRegistry::BeginLoad(const LockedState& state, MergeHistory merges) {
   RefreshCounts(state);  // Before there are regions to count again.
 }
 
-void RegionRegistry::AddSaved(const LockedState&, std::vector<std::shared_ptr<RegionInfo>> saved,
-                              size_t total) {
+// Such a record is from before its stores were emptied.  Clients ask again if they get no region,
+// but give up on one whose stores are all gone.
+static bool HasOutlivedItsStores(const StoreTable& stores, const RegionInfo& region) {
+  return std::ranges::none_of(region.meta.peers(), [&](const metapb::Peer& peer) {
+    const StoreInfo* store = stores.Find(StoreId(peer.store_id()));
+    return store != nullptr && !store->removed();
+  });
+}
+
+void RegionRegistry::AddSaved(const LockedState& state,
+                              std::vector<std::shared_ptr<RegionInfo>> saved, size_t total) {
   constexpr size_t kPerLock = 32;
   CHECK(loading_);
-  std::erase_if(saved, [this](const std::shared_ptr<RegionInfo>& region) {
-    const bool merged = merges_.Outdates(*region);
-    if (merged) cache_->Remove(region->id());
-    return merged;
+  std::erase_if(saved, [&](const std::shared_ptr<RegionInfo>& region) {
+    const bool outdated = merges_.Outdates(*region) || HasOutlivedItsStores(state->stores, *region);
+    if (outdated) cache_->Remove(region->id());
+    return outdated;
   });
   for (size_t i = 0; i < saved.size(); i += kPerLock) {
     const std::lock_guard routing(routing_mu_);
@@ -195,13 +204,14 @@ void RegionRegistry::AddSaved(const LockedState&, std::vector<std::shared_ptr<Re
   }
 }
 
-void RegionRegistry::FinishLoad(const LockedState&, const std::string& first_region) {
+void RegionRegistry::FinishLoad(const LockedState& state, const std::string& first_region) {
   CHECK(loading_);
   loading_ = false;
   defer_until_ms_ = 0;
   auto region = std::make_shared<RegionInfo>();
   if (region->meta.ParseFromString(first_region) && region->id() && region->HasValidRange() &&
-      !merges_.Outdates(*region) && regions_.Scan(region->start(), region->end(), 1).empty()) {
+      !HasOutlivedItsStores(state->stores, *region) && !merges_.Outdates(*region) &&
+      regions_.Scan(region->start(), region->end(), 1).empty()) {
     const std::lock_guard routing(routing_mu_);
     regions_.PutSaved({&region, 1});
   }
