@@ -25,9 +25,9 @@ var deploymentGroups = []Group{{
 		process("packages", "TestPackages"),
 	},
 }, {
-	Name: "ansible", About: "the playbooks, on machines made of namespaces; needs root", Minutes: 10, ColdMinutes: 2,
+	Name: "ansible", About: "the playbooks, on machines made of namespaces; needs root", Minutes: 12, ColdMinutes: 2,
 	Paths:  words("deploy/ansible/ deploy/systemd/ docs/deploy/ansible.md"),
-	Debian: words("file iproute2 python3 python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
+	Debian: words("curl file iproute2 python3 python3-apt python3-pymysql python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
 	Suites: []Suite{{Name: "ansible", Packages: "ansible", Args: bin, Timeout: 2 * defaultTimeout}},
 }}
 
