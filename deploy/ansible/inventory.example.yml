@@ -29,3 +29,11 @@ tikv:
     kv-1:
     kv-2:
     kv-3:
+
+# For SQL:
+# tidb:
+#   hosts:
+#     kv-1:
+#     kv-2:
+#   vars:
+#     tikv_tidb_root_password: "{{ lookup('ansible.builtin.env', 'TIDB_ROOT_PASSWORD') }}"

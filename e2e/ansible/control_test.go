@@ -24,6 +24,7 @@ const (
 	upgrade      = "ansible-playbook upgrade.yml"
 	removeStore  = "ansible-playbook decommission.yml -e store="
 	removeMember = "ansible-playbook decommission.yml -e member="
+	removeTiDB   = "ansible-playbook decommission.yml -e tidb="
 )
 
 func TestDocumentedCommands(t *testing.T) {
@@ -33,7 +34,7 @@ func TestDocumentedCommands(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllSubmatch(page, -1) {
 		commands = append(commands, strings.Split(string(block[1]), "\n")...)
 	}
-	require.Equal(t, []string{copyExample, deploy, upgrade, removeStore + "kv-1", removeMember + "kv-1"}, commands)
+	require.Equal(t, []string{copyExample, deploy, upgrade, removeStore + "kv-1", removeMember + "kv-1", removeTiDB + "kv-1"}, commands)
 }
 
 type mapping = map[string]any
@@ -45,6 +46,7 @@ type control struct {
 	hosts    mapping // The variables of each host.
 	vars     mapping
 	pd, tikv []string
+	tidb     []string // Without hosts, the inventory has no such group.
 }
 
 func newControl(t *testing.T) *control {
@@ -55,6 +57,15 @@ func newControl(t *testing.T) *control {
 	require.NoError(t, yaml.Unmarshal([]byte(example), &groups))
 	c.hosts, c.vars = groups["all"].Hosts, groups["all"].Vars
 	c.pd, c.tikv = slices.Sorted(maps.Keys(groups["pd"].Hosts)), slices.Sorted(maps.Keys(groups["tikv"].Hosts))
+	return c
+}
+
+// newSingleHost returns a control node whose inventory has one PD member and one store, both on the host.
+func newSingleHost(t *testing.T, h *host) *control {
+	c := newControl(t)
+	c.hosts, c.pd, c.tikv = mapping{h.name: mapping{"ansible_host": h.address}}, []string{h.name}, []string{h.name}
+	c.vars["tikv_package"] = newPackage
+	set(c.vars, "tikv_store_config", "storage", "reserve-space", "0KiB")
 	return c
 }
 
@@ -76,6 +87,9 @@ func (c *control) writeInventory() {
 	require.NoError(c.t, err)
 	// The groups come first, because Ansible orders hosts by their first mention.
 	groups := "pd: {hosts: {" + strings.Join(c.pd, ", ") + "}}\ntikv: {hosts: {" + strings.Join(c.tikv, ", ") + "}}\n"
+	if len(c.tidb) > 0 {
+		groups += "tidb: {hosts: {" + strings.Join(c.tidb, ", ") + "}}\n"
+	}
 	require.NoError(c.t, os.WriteFile(filepath.Join(c.dir, "inventory.yml"), append([]byte(groups), text...), 0o644))
 }
 

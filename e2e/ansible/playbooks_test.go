@@ -212,7 +212,8 @@ func (l lifecycle) schedulers() (names []string) {
 func TestSingleHostWithTLS(t *testing.T) {
 	requireNamespaces(t)
 	t.Parallel()
-	c, h := newControl(t), boot(t, 5)
+	h := boot(t, 5)
+	c := newSingleHost(t, h)
 	authority, err := cluster.NewTLS(c.dir, "unused")
 	require.NoError(t, err)
 	issue := func(name string) string {
@@ -224,9 +225,6 @@ func TestSingleHostWithTLS(t *testing.T) {
 		return strings.TrimSpace(string(pem))
 	}
 	ctl := fmt.Sprintf("cd /etc/tikv; tikv-ctl --pd %s:2379 --cacert ca.crt --cert tls.crt --key tls.key raw ", h.address)
-	c.hosts, c.pd, c.tikv = mapping{h.name: mapping{"ansible_host": h.address}}, []string{h.name}, []string{h.name}
-	c.vars["tikv_package"] = newPackage
-	set(c.vars, "tikv_store_config", "storage", "reserve-space", "0KiB")
 	set(c.vars, "tikv_pd_config", "label-property", "reject-leader", []mapping{{"key": "zone", "value": "z"}})
 	issue("first")
 

@@ -5,9 +5,19 @@
 
 tikv_listen_address: 0.0.0.0
 
-# The contents of pd.toml and tikv.toml as nested mappings, without addresses, data folders and TLS files.
+# The contents of pd.toml, tikv.toml and tidb.toml as nested mappings, without addresses, data folders and TLS files.
 tikv_pd_config: {}
 tikv_store_config: {}
+tikv_tidb_config: {}
+
+# For the optional group tidb: tidb-server on the control node, by default where `tiup install tidb:VERSION` puts it.
+tikv_tidb_version: v8.5.3
+tikv_tidb_program: >-
+  {{ lookup('ansible.builtin.env', 'TIUP_HOME') or '~/.tiup' | expanduser }}/components/tidb/{{ tikv_tidb_version }}/tidb-server
+
+# The password of TiDB's root.  It may be empty only if you allow that, and then the playbooks leave the account alone.
+tikv_tidb_root_password: ""
+tikv_tidb_allow_empty_password: false
 
 # The labels of a host's store, such as {zone: a}.
 tikv_labels: {}

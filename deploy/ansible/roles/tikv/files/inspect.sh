@@ -20,4 +20,5 @@ describe() {
 
 pd=$(describe pd)
 tikv=$(describe tikv)
-echo "{$pd, $tikv}"
+tidb=$(describe tidb)
+echo "{$pd, $tikv, $tidb}"

@@ -13,10 +13,24 @@
   ansible.builtin.shell:
     cmd: dpkg --install {{ tikv_cache }}.deb && touch {{ tikv_cache }}/installed
     creates: "{{ tikv_cache }}/installed"
+  when: tikv_server != 'tidb'
   register: tikv_dpkg
   until: tikv_dpkg is succeeded or 'lock' not in tikv_dpkg.stderr
   retries: "{{ tikv_wait_seconds }}"
   delay: 1
+
+- name: Install TiDB and its unit
+  ansible.builtin.copy:
+    src: "{{ item.src }}"
+    remote_src: "{{ item.src is abs }}"
+    dest: "{{ item.dest }}"
+    mode: "{{ item.mode }}"
+  loop:
+    - {src: "{{ tikv_tidb_cache }}/tidb-server", dest: "{{ tikv_program }}", mode: "0755"}
+    - {src: tidb-server.service, dest: /etc/systemd/system/tidb-server.service, mode: "0644"}
+  loop_control:
+    label: "{{ item.dest }}"
+  when: tikv_server == 'tidb'
 
 - name: Create the group that may read the TLS files
   ansible.builtin.group:
@@ -32,6 +46,12 @@
     mode: "0640"
   loop: "{{ tikv_tls_files | dict2items }}"
   diff: false
+
+# PD keeps settings and labels that a file no longer has.  This copy stays until upgrade.yml has reset them, in whichever run.
+- name: Keep the configuration that is replaced
+  ansible.builtin.shell: (printf '\f'; cat /etc/tikv/{{ tikv_server }}.toml) >>{{ tikv_replaced_file }}
+  when: tikv_server != 'tidb' and tikv_host[tikv_server].config not in ['', tikv_config_text | hash('sha1')]
+  changed_when: true
 
 - name: Write the configuration and the unit's settings
   ansible.builtin.template:

@@ -5,7 +5,7 @@
     that:
       - not ansible_check_mode
       - groups.pd | default([]) | length > 0 and groups.tikv is defined
-      - (groups.pd + groups.tikv) | map('extract', hostvars) | selectattr('tikv_address', 'undefined') | length == 0
+      - (groups.pd + groups.tikv + groups.tidb | default([])) | map('extract', hostvars) | selectattr('tikv_address', 'undefined') | length == 0
       - ([tikv_tls_ca, tikv_tls_cert, tikv_tls_key] | select | length) in [0, 3]
     fail_msg: >-
       The playbooks need the groups pd and tikv, tikv_address for every host, and all three TLS files or none.

@@ -7,6 +7,11 @@
   block:
     - name: Stage the package
       ansible.builtin.import_tasks: stage.yml
+      when: tikv_changing != ['tidb']
+
+    - name: Stage TiDB
+      ansible.builtin.include_tasks: tidb_stage.yml
+      when: "'tidb' in tikv_changing"
 
     - name: Check each configuration
       ansible.builtin.include_tasks: check_config.yml
