@@ -110,6 +110,8 @@ configs:
           static_configs: [{targets: ["pd-1:2379", "pd-2:2379", "pd-3:2379"], labels: {tidb_cluster: compose}}]
         - job_name: tikv
           static_configs: [{targets: ["tikv-1:20180", "tikv-2:20180", "tikv-3:20180"], labels: {tidb_cluster: compose}}]
+        - job_name: tidb
+          static_configs: [{targets: ["tidb:10080"], labels: {tidb_cluster: compose}}]
   grafana-source:
     content: |
       apiVersion: 1

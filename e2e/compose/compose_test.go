@@ -175,6 +175,10 @@ func TestCompose(t *testing.T) {
 	}); err != nil {
 		t.Error(err)
 	}
+	cluster.Await(t, "Prometheus to try TiDB, which does not run here", func() bool {
+		found, err := p.Query(fmt.Sprintf(`up{job="tidb", tidb_cluster="compose", instance="%s:10080"}`, c.addresses["tidb"]))
+		return err == nil && found == 1
+	})
 }
 
 // mountable: the folder has files, and they are in it, not at the end of links that a container can't follow.

@@ -47,7 +47,7 @@ func TestQueries(t *testing.T) {
 		return slices.Contains([]string{"operator.json", "transactions.json"}, filepath.Base(file)) // These have their own tests.
 	})
 	pending := slices.DeleteFunc(append(panelQueries(t, files, "test"), alertQueries(t, p)...), func(q query) bool {
-		return leftToOutages.MatchString(q.text) || aboutTenants(q)
+		return leftToOutages.MatchString(q.text) || aboutTenants(q) || aboutTiDB(q)
 	})
 	t.Logf("%d queries", len(pending))
 	administered := make(chan struct{})
@@ -100,23 +100,29 @@ func timestamps(t *testing.T, c *cluster.Cluster) func() {
 	}
 }
 
-// scraped starts a Prometheus that reads the members and stores every second.
-func scraped(t *testing.T, c *cluster.Cluster) *prometheus.Prometheus {
+// scraped starts a Prometheus that reads the members, the stores and any TiDB servers every second.
+func scraped(t *testing.T, c *cluster.Cluster, tidbAddrs ...string) *prometheus.Prometheus {
 	rules, err := filepath.Abs(deploy + "alerts/[^o]*.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	job := func(name string, processes []*cluster.Process, port int) string {
-		var targets []string
+	addrsOf := func(processes []*cluster.Process, port int) (addrs []string) {
 		for _, p := range processes {
-			targets = append(targets, fmt.Sprintf("%q", p.Addrs[port]))
+			addrs = append(addrs, p.Addrs[port])
+		}
+		return addrs
+	}
+	job := func(name string, addrs []string) string {
+		var targets []string
+		for _, addr := range addrs {
+			targets = append(targets, fmt.Sprintf("%q", addr))
 		}
 		return fmt.Sprintf("- job_name: %s\n  static_configs: [{targets: [%s], labels: {tidb_cluster: test}}]\n",
 			name, strings.Join(targets, ", "))
 	}
 	p, err := prometheus.Start(timeout(t, time.Minute), t.TempDir(),
 		"global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: ['"+rules+"']\nscrape_configs:\n"+
-			job("pd", c.PDs, 0)+job("tikv", c.Stores, 1))
+			job("pd", addrsOf(c.PDs, 0))+job("tikv", addrsOf(c.Stores, 1))+job("tidb", tidbAddrs))
 	if p != nil {
 		t.Cleanup(p.Kill)
 	}
@@ -125,7 +131,7 @@ func scraped(t *testing.T, c *cluster.Cluster) *prometheus.Prometheus {
 	}
 	err = cluster.Poll(timeout(t, time.Minute), "all servers at Prometheus", func() error {
 		up, err := p.Query("up == 1")
-		if err == nil && up != len(c.PDs)+len(c.Stores) {
+		if err == nil && up != len(c.PDs)+len(c.Stores)+len(tidbAddrs) {
 			err = fmt.Errorf("%d are there", up)
 		}
 		return err

@@ -23,7 +23,8 @@ type Options struct {
 // Server is a running tidb-server.
 type Server struct {
 	*cluster.Process
-	Addr string // Of the MySQL protocol.
+	Addr       string // Of the MySQL protocol.
+	StatusAddr string // Of HTTP, with /metrics.
 }
 
 // Start launches a server and waits until it answers SQL.
@@ -54,7 +55,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		}
 		args = append(args, "--config="+path)
 	}
-	s := &Server{cluster.Command(filepath.Base(o.Dir), o.Dir, o.Program, args...), addr}
+	s := &Server{cluster.Command(filepath.Base(o.Dir), o.Dir, o.Program, args...), addr, status}
 	s.SetEnv(append(o.Env, "TMPDIR="+filepath.Join(o.Dir, "temp"))...)
 	if err := s.Start(); err != nil {
 		return nil, err
