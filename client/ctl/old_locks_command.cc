@@ -43,7 +43,7 @@ std::string TableOfTransactions(const json& listing, const DataFormat& format) {
     }
   }
   if (const uint64_t count = NumberAt(listing, "count"); count >= rows.size()) {
-    notes += fmt::format("{} newer ones are not shown.\n", count - (rows.size() - 1));
+    notes += fmt::format("{} others are not shown.\n", count - (rows.size() - 1));
   }
   return (rows.size() > 1 ? Align(rows) : "") + notes;
 }

@@ -257,6 +257,21 @@ func TestAnOpenTransactionDoesNotStopTheLog(t *testing.T) {
 	target.prints("txn scan a/ b0", `^a/job\tnew\na/more\tnew\nb/k\tfirst\nb/order\tpaid\n$`)
 }
 
+func TestALeakOfLocksCostsOnlyItsOwnTransactions(t *testing.T) {
+	const allowed = 1024
+	n := startNeighbors(t)
+	n.does("txn put b/k first")
+	writer := n.startsLog()
+	start := n.shop.now()
+	require.Empty(t, n.shop.prewrite(start, time.Hour, []string{"b/job"}))
+	for i := range allowed + 200 {
+		require.Empty(t, n.careless.prewrite(n.careless.now(), time.Hour, []string{fmt.Sprint("a/", i)}))
+	}
+	n.awaitLog(writer)
+	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locks() == allowed-1 })
+	require.Nil(t, n.shop.commit(start, n.shop.now(), "b/job"))
+}
+
 // client-go counts a pipelined transaction's TTL of 20 s from its start, however late it first flushes.
 func TestAWatchSparesATransactionThatFlushesLate(t *testing.T) {
 	n := startNeighbors(t)

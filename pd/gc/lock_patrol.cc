@@ -94,6 +94,12 @@ class LockPatrol::Term : public std::enable_shared_from_this<Term> {
     if (!leads()) return ShowCount(0);
     const std::optional<uint64_t> now = NowTs();
     if (!now || !CheckPatrolFormat(patrol_.cluster_).ok()) return AwaitRound();
+    if (const size_t surplus = known_.EndSurplus(*now); surplus > 0) {
+      patrol_.cluster_->Warn(
+          {fmt::format("rolling back {} old transactions, because only {} may have long TTLs; see "
+                       "`tikv-ctl locks --old`",
+                       surplus, OldTransactions::kMaxLongTtls)});
+    }
     replicapb::PatrolRequest request = known_.BeginRound(*now);
     request.set_cluster_id(patrol_.cluster_->cluster_id());
     complete_ = true;

@@ -1,6 +1,9 @@
 #include "pd/gc/old_transactions.h"
 
 #include <algorithm>
+#include <functional>
+#include <tuple>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -16,6 +19,7 @@ using PatrolledLock = replicapb::PatrolResponse::Lock;
 constexpr size_t kMaxSampleKeys = 256;
 // While a store does not answer, a transaction that the others no longer report is kept so long.
 constexpr Duration kForgetAfter = std::chrono::seconds(20);
+constexpr uint64_t kMaxPages = 40;      // The rounds that a store may need to report all its locks.
 constexpr int kRoundsPerIdleVisit = 5;  // Of a transaction that holds no resolved timestamp back.
 
 uint64_t Ms(std::chrono::milliseconds span) { return static_cast<uint64_t>(span.count()); }
@@ -30,6 +34,7 @@ size_t BytesOf(const std::set<std::string>& keys) {
 
 replicapb::PatrolRequest OldTransactions::BeginRound(uint64_t now_ts) {
   ++round_;
+  paging_ = false;
   replicapb::PatrolRequest request;
   request.set_started_before(EarlierBy(now_ts, Ms(times_.interval)));
   for (const auto& [key, entry] : entries_) {
@@ -43,12 +48,14 @@ replicapb::PatrolRequest OldTransactions::BeginRound(uint64_t now_ts) {
 }
 
 void OldTransactions::Add(const replicapb::PatrolResponse& report, MonotonicTime now) {
+  paging_ |= report.partial();
   for (const PatrolledLock& lock : report.locks()) {
     const Key key{protocol::TxnId::Of(lock.start_ts(), lock.primary()),
                   lock.kind() == PatrolledLock::PESSIMISTIC};
     auto it = entries_.find(key);
     if (it == entries_.end()) {
-      if (entries_.size() >= kMaxTransactions || bytes_ >= kMaxBytes) continue;
+      const size_t part = lock.kind() == PatrolledLock::WRITE ? 1 : 2;
+      if (entries_.size() >= kMaxTransactions / part || bytes_ >= kMaxBytes / part) continue;
       const Entry entry{
           .txn = {.primary = lock.primary()}, .first_seen = now, .first_round = round_};
       it = entries_.emplace(key, entry).first;
@@ -61,7 +68,7 @@ void OldTransactions::Add(const replicapb::PatrolResponse& report, MonotonicTime
     }
     entry.last_seen = now;
     const bool has_room =
-        txn.keys.empty() || (txn.keys.size() < kMaxSampleKeys && bytes_ < kMaxBytes);
+        txn.keys.empty() || (txn.keys.size() < kMaxSampleKeys && bytes_ < kMaxBytes / 4);
     if (has_room && txn.keys.insert(lock.key()).second) bytes_ += lock.key().size();
     txn.ttl_ms = std::max(txn.ttl_ms, lock.ttl_ms());
     txn.for_update_ts = std::max(txn.for_update_ts, lock.for_update_ts());
@@ -69,22 +76,55 @@ void OldTransactions::Add(const replicapb::PatrolResponse& report, MonotonicTime
   }
 }
 
+bool OldTransactions::IsGone(const Entry& entry, bool complete, MonotonicTime now) const {
+  if (entry.visiting || entry.last_round == round_) return false;
+  // Others wait for its place.  If it has more locks, a later report brings it back.
+  const bool swept = entry.txn.ended && entry.txn.error.empty() && !entry.txn.doomed;
+  if (complete || (swept && entries_.size() > kMaxLongTtls)) return true;
+  return now - entry.last_seen > kForgetAfter &&
+         (!paging_ || round_ - entry.last_round > kMaxPages);
+}
+
 void OldTransactions::EndRound(bool complete, MonotonicTime now) {
   std::erase_if(entries_, [&](const auto& item) {
     const Entry& entry = item.second;
-    const bool gone =
-        entry.last_round != round_ && (complete || now - entry.last_seen > kForgetAfter);
-    if (!gone || entry.visiting) return false;
+    if (!IsGone(entry, complete, now)) return false;
     bytes_ -= entry.txn.primary.size() + BytesOf(entry.txn.keys);
     return true;
   });
+}
+
+size_t OldTransactions::EndSurplus(uint64_t now_ts) {
+  if (entries_.size() <= kMaxLongTtls) return 0;
+  std::vector<OldTransaction*> lasting;
+  for (auto& [key, entry] : entries_) {
+    OldTransaction& txn = entry.txn;
+    const bool is_long =
+        txn.ttl_ms > kLongTtlMs && key.txn.start_ts > EarlierBy(now_ts, txn.ttl_ms - kLongTtlMs);
+    const bool is_old = entry.last_seen - entry.first_seen >= times_.watched;
+    if (is_long && is_old && !txn.ending()) lasting.push_back(&txn);
+  }
+  if (lasting.size() <= kMaxLongTtls) return 0;
+  std::ranges::stable_sort(lasting, {}, &OldTransaction::primary);
+  // Each with the length of the prefix that it shares with so many after it.
+  constexpr size_t kCrowd = kMaxLongTtls / 2;
+  std::vector<std::pair<ptrdiff_t, size_t>> crowded;
+  for (size_t i = 0; i + kCrowd < lasting.size(); ++i) {
+    const std::string& primary = lasting[i]->primary;
+    const auto end = std::ranges::mismatch(primary, lasting[i + kCrowd]->primary).in1;
+    crowded.emplace_back(end - primary.begin(), i);
+  }
+  std::ranges::sort(crowded, std::greater());
+  crowded.resize(lasting.size() - kMaxLongTtls);
+  for (const auto& [shared, i] : crowded) lasting[i]->surplus = true;
+  return crowded.size();
 }
 
 bool OldTransactions::IsDue(const Key& key, const Entry& entry, uint64_t now_ts,
                             MonotonicTime now) const {
   if (entry.visiting || entry.last_round <= entry.visited_round || now < entry.next_visit)
     return false;
-  if (entry.txn.doomed) return true;
+  if (entry.txn.doomed || entry.txn.surplus) return true;
   // A start timestamp may be much older than its locks, which then get a round to go by themselves.
   if (entry.last_round == entry.first_round) return false;
   if (!key.pessimistic) return true;
@@ -100,7 +140,7 @@ LockDecision OldTransactions::DecisionFor(const Key& key, const Entry& entry, ui
   lock.set_primary_lock(entry.txn.primary);
   lock.set_lock_ttl(entry.txn.ttl_ms);
   // Removing only its pessimistic locks would let a doomed transaction go on.
-  if (entry.txn.doomed) return {lock, {.now = LockDecision::kEndOfTime}};
+  if (entry.txn.doomed || entry.txn.surplus) return {lock, {.now = LockDecision::kEndOfTime}};
   if (key.pessimistic) lock.set_lock_type(kvrpcpb::PessimisticLock);
   const bool watched = now - entry.first_seen >= times_.watched;
   LockDecision::Caller caller{.now = now_ts, .grace_ms = watched ? Ms(times_.grace) : UINT64_MAX};
@@ -145,7 +185,7 @@ void OldTransactions::OnVisited(const Key& key, const Finding& finding, Monotoni
     txn.error = "a store still reports the locks that were removed";
   entry.fruitless =
       !finding.status.ok() || same_locks ? std::min(entry.fruitless + 1, kMaxFruitless) : 0;
-  const bool urgent = txn.writes || txn.ended || txn.doomed;
+  const bool urgent = txn.writes || txn.ending();
   entry.next_visit =
       now + times_.interval * ((urgent ? 0 : kRoundsPerIdleVisit) + (1 << entry.fruitless) - 1);
 }
@@ -175,10 +215,18 @@ absl::Status OldTransactions::Doom(uint64_t start_ts, const std::optional<std::s
 
 std::vector<std::pair<OldTransactions::Key, OldTransaction>> OldTransactions::List(
     size_t limit) const {
-  std::vector<std::pair<Key, OldTransaction>> list;
-  for (auto it = entries_.begin(); it != entries_.end() && list.size() < limit; ++it) {
-    list.emplace_back(it->first, it->second.txn);
+  std::vector<std::tuple<bool, uint64_t, Key>> ranked;
+  for (const auto& [key, entry] : entries_) {
+    const OldTransaction& txn = entry.txn;
+    const uint64_t holds_at = txn.writes ? std::max(key.txn.start_ts, txn.pushed_ts) : UINT64_MAX;
+    ranked.emplace_back(!txn.doomed, holds_at, key);
   }
+  std::ranges::sort(ranked);
+  ranked.resize(std::min(ranked.size(), limit));
+  std::ranges::sort(ranked, {}, [](const auto& item) { return std::get<Key>(item); });
+  std::vector<std::pair<Key, OldTransaction>> list;
+  list.reserve(ranked.size());
+  for (const auto& [spared, holds_at, key] : ranked) list.emplace_back(key, entries_.at(key).txn);
   return list;
 }
 

@@ -48,8 +48,11 @@ struct OldTransaction {
   bool writes = false;     // Its locks hold resolved timestamps back.
   uint64_t pushed_ts = 0;  // It can only commit above.
   bool doomed = false;     // An administrator has asked to end it.
+  bool surplus = false;    // It is ended because too many have long TTLs.
   bool ended = false;      // Its locks are being removed.
   std::string error;       // Of the last visit.
+
+  bool ending() const { return doomed || surplus || ended; }
 };
 
 // Pure.  A round is BeginRound, Add for each store's report, and EndRound.
@@ -57,8 +60,13 @@ class OldTransactions {
  public:
   using Key = OldTransaction::Key;
 
+  // Those that hold no resolved timestamp back are admitted only up to half of either.
   static constexpr size_t kMaxTransactions = 32'768;
   static constexpr size_t kMaxBytes = size_t{64} << 20;  // Of their keys.
+  // Heartbeats keep a TTL at most 20 s ahead.  A longer one tells nothing of its client, so only so
+  // many old transactions may have one: an application that leaks them would fill any table.
+  static constexpr size_t kMaxLongTtls = 1'024;
+  static constexpr uint64_t kLongTtlMs = 60'000;  // From the present.
 
   // One transaction to look at, and how.
   struct Visit {
@@ -81,6 +89,9 @@ class OldTransactions {
   void Add(const replicapb::PatrolResponse& report, MonotonicTime now);
   // `complete`: every store has reported all its transactions.
   void EndRound(bool complete, MonotonicTime now);
+  // Has the transactions beyond kMaxLongTtls ended, and returns how many.  It takes them from where
+  // their primary keys lie densest, which spares the neighbours of an application that leaks.
+  size_t EndSurplus(uint64_t now_ts);
 
   // Takes turns among those that are due.  A transaction has one visit at a time, and at most one
   // in a round.
@@ -90,7 +101,7 @@ class OldTransactions {
   // Has the transaction rolled back unless it has committed.  Without `primary`, only one may have
   // this start.  NotFound if no store has reported it.
   absl::Status Doom(uint64_t start_ts, const std::optional<std::string>& primary);
-  // Oldest first.
+  // Oldest first.  Of more than `limit`, it prefers the doomed, then those that hold the log most.
   std::vector<std::pair<Key, OldTransaction>> List(size_t limit) const;
   size_t size() const { return entries_.size(); }
 
@@ -108,6 +119,7 @@ class OldTransactions {
     std::string swept_from;  // The first of `keys` at the last visit that ended it.
   };
 
+  bool IsGone(const Entry& entry, bool complete, MonotonicTime now) const;
   bool IsDue(const Key& key, const Entry& entry, uint64_t now_ts, MonotonicTime now) const;
   protocol::LockDecision DecisionFor(const Key& key, const Entry& entry, uint64_t now_ts,
                                      MonotonicTime now) const;
@@ -115,6 +127,7 @@ class OldTransactions {
   const PatrolTimes times_;
   std::map<Key, Entry> entries_;
   uint64_t round_ = 0;
+  bool paging_ = false;  // A report of this round was partial.
   size_t bytes_ = 0;
   Key last_visited_;
 };

@@ -108,5 +108,50 @@ TEST_F(OldTransactionsTest, OnlyTheNamedOneOfTwoWithOneStartIsDoomed) {
   EXPECT_FALSE(known_.NextVisit(TsAt(second_), now()));
 }
 
+TEST_F(OldTransactionsTest, LeakedPessimisticLocksLeaveRoomForWrites) {
+  for (size_t i = 0; i < OldTransactions::kMaxTransactions; ++i)
+    Lock(TsAt(990) + i, "leak", Reported::PESSIMISTIC);
+  Lock(TsAt(998), "writer");
+  Round();
+  EXPECT_EQ(Round().value().key.txn.start_ts, TsAt(998));
+  EXPECT_EQ(known_.List(1).at(0).second.primary, "writer");
+  ASSERT_TRUE(known_.Doom(TsAt(990) + 7, std::nullopt).ok());
+  EXPECT_EQ(known_.List(1).at(0).first.txn.start_ts, TsAt(990) + 7);
+}
+
+TEST_F(OldTransactionsTest, ALeakOfLongTtlsIsEndedAndItsNeighboursAreSpared) {
+  uint64_t start_ts = TsAt(999);
+  const auto lock_many = [&](const std::string& prefix, int count) {
+    for (int i = 0; i < count; ++i) Lock(++start_ts, prefix + std::to_string(i));
+  };
+  lock_many("app/before/", 200);
+  lock_many("app/leak/", 2000);
+  lock_many("app/next/", 200);
+  for (Reported& lock : *report_.mutable_locks()) lock.set_ttl_ms(3'600'000);
+  lock_many("app/with-heartbeats/", 2000);
+  for (Round(); second_ <= 1020; Round()) ASSERT_EQ(known_.EndSurplus(TsAt(second_)), 0u);
+  EXPECT_EQ(known_.EndSurplus(TsAt(second_)), 2400 - OldTransactions::kMaxLongTtls);
+  EXPECT_EQ(known_.EndSurplus(TsAt(second_)), 0u);
+  size_t ended = 0;
+  while (const auto visit = known_.NextVisit(TsAt(second_), now())) {
+    const auto request = visit->decision.PrimaryRequest();
+    if (request.current_ts() != protocol::LockDecision::kEndOfTime) continue;
+    ASSERT_TRUE(request.primary_key().starts_with("app/leak/"));
+    ++ended;
+  }
+  EXPECT_EQ(ended, 2400 - OldTransactions::kMaxLongTtls);
+}
+
+TEST_F(OldTransactionsTest, ATransactionIsKeptWhileItsStoreReportsOtherPages) {
+  Lock(TsAt(998), "p");
+  Round();
+  report_.Clear();
+  report_.set_partial(true);
+  while (second_ < 1030) Round(/*complete=*/false);
+  EXPECT_EQ(known_.size(), 1u);
+  while (second_ < 1050) Round(/*complete=*/false);
+  EXPECT_EQ(known_.size(), 0u);
+}
+
 }  // namespace
 }  // namespace tikv::pd

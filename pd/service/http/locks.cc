@@ -38,7 +38,7 @@ Json TenantsOfKey(const std::map<std::string, std::vector<std::string>>& tenants
 }
 
 const char* StateOfTransaction(const OldTransaction::Key& key, const OldTransaction& txn) {
-  if (txn.ended || txn.doomed) return "ending";
+  if (txn.ending()) return "ending";
   return txn.pushed_ts > key.txn.start_ts ? "pushed" : "open";
 }
 
