@@ -139,6 +139,23 @@ absl::Status Context::UseKey(const std::string& text) {
   return absl::OkStatus();
 }
 
+bool Context::TrustsItself() const {
+  if (pem_.cert.empty() || pem_.ca.empty()) return false;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(native_, &chain);
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  bool trusted =
+      check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(native_),
+                                              SSL_CTX_get0_certificate(native_), chain) == 1;
+  if (trusted) {
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+    trusted = X509_verify_cert(check.get()) == 1;
+  }
+  ERR_clear_error();
+  return trusted;
+}
+
 void Context::CopyTo(SSL_CTX* other) const {
   SSL_CTX_set1_cert_store(other, SSL_CTX_get_cert_store(native_));
   if (pem_.cert.empty()) return;

@@ -48,6 +48,8 @@ class Context {
   const Pem& pem() const { return pem_; }
   // REQUIRES: it has a certificate, as a server's does.
   const CertificateValidity& validity() const { return validity_; }
+  // Whether its certificate's chain leads to one of its authorities, whatever the dates.
+  bool TrustsItself() const;
 
  private:
   explicit Context(ssl_ctx_st* native) : native_(native) {}

@@ -59,6 +59,15 @@ const char* FaultOfDates(const Context& context) {
   return now >= period.expiry ? "it has expired" : nullptr;
 }
 
+// Why peers that accept `current` would refuse `next`, or null.
+const char* FaultOfRenewal(const Context& current, const Context& next) {
+  if (FaultOfDates(current) != nullptr) return nullptr;
+  if (const char* fault = FaultOfDates(next)) return fault;
+  // A file that is cut between two certificates looks whole.
+  const bool breaks_chain = !next.TrustsItself() && current.TrustsItself();
+  return breaks_chain ? "its chain no longer leads to a certificate in the CA file" : nullptr;
+}
+
 }  // namespace
 
 Source::Source(SourceOptions options) : options_(std::move(options)) {
@@ -87,8 +96,7 @@ bool Source::Reload() {
     seen_.emplace(std::move(pem));
   }
   if (waiting_ == nullptr) return changed;
-  if (const char* fault = FaultOfDates(*waiting_);
-      fault != nullptr && current_ != nullptr && FaultOfDates(*current_) == nullptr) {
+  if (const char* fault = current_ == nullptr ? nullptr : FaultOfRenewal(*current_, *waiting_)) {
     verdict_ = InvalidArgument("certificate {}: {}", options_.files.cert_path, fault);
     return changed;
   }

@@ -125,6 +125,18 @@ TEST_P(SourceTest, KeepsAValidCertificateRatherThanAnExpiredOne) {
   EXPECT_NE(*source_.Current(), valid);
 }
 
+TEST_P(SourceTest, KeepsACertificateThatItsCaTrustsRatherThanOneThatItDoesNot) {
+  const auto trusted = *source_.Current();
+  const std::string old_ca = TextOf(files_.ca_path);
+  certificates_.Replace("two");
+  const std::string new_ca = TextOf(files_.ca_path);
+  std::ofstream(files_.ca_path) << old_ca;
+  EXPECT_EQ(*source_.Current(), trusted);
+  EXPECT_THAT(reports_.at(0).ToString(), HasSubstr("chain"));
+  std::ofstream(files_.ca_path) << old_ca << new_ca;
+  EXPECT_NE(*source_.Current(), trusted);
+}
+
 INSTANTIATE_TEST_SUITE_P(BothSides, SourceTest, ::testing::Values(Side::kClient, Side::kServer));
 
 }  // namespace
