@@ -39,7 +39,8 @@ class LogWriter {
     ASSIGN_OR_RETURN(const auto parts, ChooseParts(&cluster_, options_.backup.only));
     if (parts.front() != kTxnPart)
       return FailedPrecondition(
-          "raw data has no versions, so only transactional data can be followed");
+          "raw data has no versions, so only transactional data can be followed, and there is "
+          "none: commit a transaction first, or pass --only txn");
     if (parts.size() > 1)
       progress_.Note("the log has only transactional data; raw data is in the backups");
     ASSIGN_OR_RETURN(const LogIndex index, store_.List());

@@ -91,7 +91,7 @@ absl::Status RecordedSettings::Follow(ClusterLink* cluster, RestoreState* state,
   RETURN_IF_ERROR(FollowKeyspaces(cluster, keyspaces, progress));
   state->pending_deletions = PendingDeletionsWarning(keyspaces);
   if (!state->without_access) RETURN_IF_ERROR(AccessRestorer(cluster, progress).Follow(access));
-  return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
+  return MirrorSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
 }  // namespace tikv::client

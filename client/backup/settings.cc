@@ -1,12 +1,17 @@
 #include "client/backup/settings.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "client/backup/access_plan.h"
+#include "client/backup/manifest.h"
 #include "client/ctl/keyspace_command.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/http/message.h"
 #include "proto/resource_manager.pb.h"
 
 namespace tikv::client {
@@ -64,6 +69,26 @@ absl::Status WriteResourceGroup(ClusterLink* cluster, const std::string&, const 
   return AddResourceGroup(cluster, item, std::nullopt);
 }
 
+absl::Status DeleteGroup(ClusterLink* cluster, const std::string& name,
+                         std::optional<uint32_t> keyspace) {
+  if (name == "default") return absl::OkStatus();  // It goes only with its keyspace.
+  resource_manager::DeleteResourceGroupRequest request;
+  request.set_resource_group_name(name);
+  if (keyspace) request.mutable_keyspace_id()->set_value(*keyspace);
+  return cluster
+      ->CallPdService<resource_manager::DeleteResourceGroupResponse>(
+          "/resource_manager.ResourceManager/DeleteResourceGroup", request)
+      .status();
+}
+
+absl::Status DeleteResourceGroup(ClusterLink* cluster, const std::string& name) {
+  return DeleteGroup(cluster, name, std::nullopt);
+}
+
+absl::Status DeleteKeyspaceGroup(ClusterLink* cluster, const std::string& name) {
+  return DeleteGroup(cluster, name.substr(name.find('/') + 1), LeadingNumber<uint32_t>(name));
+}
+
 absl::Status CopyKeyspaceGroups(ClusterLink* cluster, const Json& settings, uint64_t from,
                                 uint64_t to) {
   for (const auto& group : MemberOf(settings, kKeyspaceGroups).items()) {
@@ -95,6 +120,22 @@ absl::Status WriteBundle(ClusterLink* cluster, const std::string&, const Json& i
   return cluster->rest().Call("POST", path, Json::array({item})).status();
 }
 
+// The group "pd" goes back to the default bundle.
+absl::Status DeleteBundle(ClusterLink* cluster, const std::string& group) {
+  if (group != "pd") {
+    const std::string path = fmt::format("{}/{}", kBundlesPath, http::PercentEncode(group));
+    return cluster->rest().Call("DELETE", path, nullptr).status();
+  }
+  ASSIGN_OR_RETURN(const Json config, cluster->rest().Read("/pd/api/v1/config/replicate"));
+  const std::vector<std::string> labels =
+      absl::StrSplit(TextAt(config, "location-labels"), ',', absl::SkipEmpty());
+  const Json rule = {
+      {"group_id", "pd"},          {"id", "default"},
+      {"role", "voter"},           {"count", NumberAt(config, "max-replicas")},
+      {"location_labels", labels}, {"isolation_level", TextAt(config, "isolation-level")}};
+  return WriteBundle(cluster, group, {{"group_id", "pd"}, {"rules", Json::array({rule})}});
+}
+
 // Labels with a TTL belong to running jobs, and upstream PD makes a rule for each keyspace.
 absl::Status ReadLabelRules(ClusterLink* cluster, Json* items) {
   ASSIGN_OR_RETURN(const Json rules, cluster->ReadIfServed(kLabelRulesPath));
@@ -112,6 +153,10 @@ absl::Status WriteLabelRule(ClusterLink* cluster, const std::string&, const Json
   return cluster->rest().Call("PATCH", kLabelRulesPath, {{"sets", Json::array({item})}}).status();
 }
 
+absl::Status DeleteLabelRule(ClusterLink* cluster, const std::string& id) {
+  return cluster->rest().Call("PATCH", kLabelRulesPath, {{"deletes", Json::array({id})}}).status();
+}
+
 absl::Status ReadGcLifetimes(ClusterLink* cluster, Json* items) {
   if (cluster->api() != kvrpcpb::V2) return absl::OkStatus();
   ASSIGN_OR_RETURN(const Json status, cluster->ReadIfServed("/pd/api/v1/gc/status"));
@@ -127,19 +172,51 @@ absl::Status WriteGcLifetime(ClusterLink* cluster, const std::string& keyspace, 
   return cluster->rest().Call("POST", "/pd/api/v1/gc/lifetime", body).status();
 }
 
+absl::Status DeleteGcLifetime(ClusterLink* cluster, const std::string& keyspace) {
+  return WriteGcLifetime(cluster, keyspace, "default");
+}
+
 struct SettingKind {
   const char* member;
   const char* noun;
   absl::Status (*read)(ClusterLink*, Json* items);
   absl::Status (*write)(ClusterLink*, const std::string& name, const Json& item);
+  absl::Status (*remove)(ClusterLink*, const std::string& name);
 };
 
 constexpr SettingKind kSettingKinds[] = {
-    {kGcLifetimes, "GC lifetime of keyspace", ReadGcLifetimes, WriteGcLifetime},
-    {"resource_groups", "resource group", ReadResourceGroups, WriteResourceGroup},
-    {kKeyspaceGroups, "resource group", ReadKeyspaceGroups, WriteResourceGroup},
-    {"placement_rules", "placement rule group", ReadBundles, WriteBundle},
-    {"label_rules", "region label rule", ReadLabelRules, WriteLabelRule}};
+    {kGcLifetimes, "GC lifetime of keyspace", ReadGcLifetimes, WriteGcLifetime, DeleteGcLifetime},
+    {"resource_groups", "resource group", ReadResourceGroups, WriteResourceGroup,
+     DeleteResourceGroup},
+    {kKeyspaceGroups, "resource group", ReadKeyspaceGroups, WriteResourceGroup,
+     DeleteKeyspaceGroup},
+    {"placement_rules", "placement rule group", ReadBundles, WriteBundle, DeleteBundle},
+    {"label_rules", "region label rule", ReadLabelRules, WriteLabelRule, DeleteLabelRule}};
+
+// What PD refuses for good is a warning, so that it stops no restore.
+absl::Status WarnIfRefused(const absl::Status& status, const SettingKind& kind,
+                           const std::string& name, const char* done, Progress* progress) {
+  absl::Status described =
+      Annotate(status, fmt::format("the {} {} was not {}", kind.noun, Printable(name), done));
+  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+      absl::IsPermissionDenied(status))
+    return described;
+  if (!status.ok()) progress->Warn(std::string(Message(described)));
+  return absl::OkStatus();
+}
+
+// The names of the items that a standby has taken from its primary, by kind.
+using FollowedNames = std::map<std::string, std::set<std::string>>;
+constexpr char kFollowedItem[] = "standby-settings";
+
+absl::Status SaveFollowedNames(ClusterLink* cluster, const FollowedNames& names,
+                               std::string* stored) {
+  std::string text = JsonText(names);
+  if (text == *stored) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool swapped, cluster->SwapItem(kFollowedItem, *stored, text));
+  *stored = std::move(text);
+  return swapped ? absl::OkStatus() : Aborted("another run has taken over");
+}
 
 }  // namespace
 
@@ -193,16 +270,36 @@ Json WithoutOtherKeyspaces(Json settings, const Json& keyspaces) {
 absl::Status RestoreSettings(ClusterLink* cluster, const Json& settings, Progress* progress) {
   for (const SettingKind& kind : kSettingKinds) {
     for (const auto& item : MemberOf(settings, kind.member).items()) {
-      absl::Status written =
-          Annotate(kind.write(cluster, item.key(), item.value()),
-                   fmt::format("the {} {} was not restored", kind.noun, Printable(item.key())));
-      if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written) ||
-          absl::IsPermissionDenied(written))
-        return written;
-      if (!written.ok()) progress->Warn(std::string(Message(written)));
+      RETURN_IF_ERROR(WarnIfRefused(kind.write(cluster, item.key(), item.value()), kind, item.key(),
+                                    "restored", progress));
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status MirrorSettings(ClusterLink* cluster, const Json& settings, Progress* progress) {
+  ASSIGN_OR_RETURN(std::string stored, cluster->ReadItem(kFollowedItem));
+  FollowedNames followed, current;
+  if (!stored.empty() && !DecodeJson(stored, &followed))
+    return DataLoss("PD's record {} is damaged", kFollowedItem);
+  for (const SettingKind& kind : kSettingKinds) {
+    for (const auto& item : MemberOf(settings, kind.member).items()) {
+      followed[kind.member].insert(item.key());
+      current[kind.member].insert(item.key());
+    }
+  }
+  // First, or a crash could leave an item that no later run knows to be the primary's.
+  RETURN_IF_ERROR(SaveFollowedNames(cluster, followed, &stored));
+  RETURN_IF_ERROR(RestoreSettings(cluster, settings, progress));
+  for (const SettingKind& kind : kSettingKinds) {
+    for (const std::string& name : followed[kind.member]) {
+      if (current[kind.member].contains(name)) continue;
+      const absl::Status removed = kind.remove(cluster, name);
+      if (absl::IsNotFound(removed)) continue;
+      RETURN_IF_ERROR(WarnIfRefused(removed, kind, name, "deleted", progress));
+    }
+  }
+  return SaveFollowedNames(cluster, current, &stored);
 }
 
 }  // namespace tikv::client

@@ -190,3 +190,44 @@ func TestStandbyRefusalsGCAndDrill(t *testing.T) {
 	primary.awaitLog(writer)
 	primary.backUp(url, "--incremental")
 }
+
+func TestStandbyFollowsDeletedSettings(t *testing.T) {
+	t.Parallel()
+	const config = "/pd/api/v1/config/"
+	url := t.TempDir()
+	primary, standby := single(t, allow(url)+quickFeed), single(t, allow(url))
+	add := func(s *site, name string) {
+		rule := `{"group_id": %q, "id": %q, "role": "learner", "count": 1}`
+		must(t, cmp.Or(
+			s.Admin("POST", groupRoute, `{"name": "`+name+`", "mode": 1, "r_u_settings": {"r_u": {"settings": {"fill_rate": 9}}}}`, nil),
+			s.Admin("POST", config+"rule", fmt.Sprintf(rule, name, "learner"), nil),
+			s.Admin("POST", config+"region-label/rule", `{"id": "`+name+`", "labels": [{"key": "a", "value": "b"}],
+				"rule_type": "key-range", "data": [{"start_key": "", "end_key": ""}]}`, nil)))
+		if s == primary {
+			must(t, s.Admin("POST", config+"rule", fmt.Sprintf(rule, "pd", name), nil))
+		}
+	}
+	mentions := func(name string) (count int) {
+		for _, route := range []string{groupRoute + "s", config + "rules", config + "region-label/rules"} {
+			var items any
+			must(t, standby.Admin("GET", route, "", &items))
+			count += strings.Count(fmt.Sprint(items), name)
+		}
+		return count
+	}
+	primary.ctl("txn", "put", "a", "1")
+	add(primary, "followed")
+	writer := primary.followInto(url)
+	applier := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(applier, primary.awaitLog(writer))
+	require.Equal(t, 4, mentions("followed"))
+	add(standby, "local")
+
+	applier.kill()
+	for _, route := range []string{groupRoute, config + "placement-rule", config + "rule/pd", config + "region-label/rule"} {
+		must(t, primary.Admin("DELETE", route+"/followed", "", nil))
+	}
+	applier = standby.launch(standby.command("standby", "follow", url))
+	standby.awaitWhile(applier, "the deletions", func() bool { return mentions("followed") == 0 })
+	require.Equal(t, 3, mentions("local"))
+}
