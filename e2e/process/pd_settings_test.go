@@ -204,12 +204,12 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 	t.Run("settings can be reset", func(t *testing.T) {
 		config := func() string { return fmt.Sprint(pdAnswer[map[string]any](t, c, "GET", "v1/config", "")) }
 		const keys = "schedule.merge-schedule-limit,schedule.disable-make-up-replica,schedule.store-limit," +
-			"replication-mode.dr-auto-sync.wait-store-timeout,label-property.reject-leader"
+			"replication-mode.dr-auto-sync.wait-store-timeout,label-property.reject-leader,gc.lifetime"
 		pdAnswer[string](t, c, "POST", "v1/config?reset="+keys, `{}`)
 		before := config()
 		pdAnswer[string](t, c, "POST", "v1/config", `{"schedule.merge-schedule-limit": 3, "schedule.disable-make-up-replica": true,
 			"schedule.store-limit": {"1": {"add-peer": 5}}, "replication-mode.dr-auto-sync.wait-store-timeout": "2m",
-			"label-property.reject-leader": [{"key": "zone", "value": "far"}]}`)
+			"label-property.reject-leader": [{"key": "zone", "value": "far"}], "gc.lifetime": "24h"}`)
 		pdAnswer[string](t, c, "POST", "v1/config?reset="+keys, `{}`)
 		if after := config(); after != before {
 			t.Errorf("before: %s\nafter: %s", before, after)

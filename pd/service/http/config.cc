@@ -117,6 +117,7 @@ bool AddDefaults(const CallPtr& call, Json* body) {
     }
     if (!body->is_object()) continue;
     if (stored == "label-property.reject-leader") body->emplace(stored, Json::array());
+    if (stored == "gc.lifetime") body->emplace(stored, "0s");   // It cannot be unset again.
     if (value != nullptr) body->emplace(stored, Json(*value));  // Other keys are not stored.
   }
   return true;

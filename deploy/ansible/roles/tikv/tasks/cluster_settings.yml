@@ -23,8 +23,7 @@
         url: "{{ tikv_api }}/config?reset={{ tikv_removed | join(',') }}"
         method: POST
         body_format: json
-        # PD does not take the empty default of gc.lifetime back; 0s means the same.
-        body: "{{ tikv_settings | combine({'gc.lifetime': '0s'} if 'gc.lifetime' in tikv_removed else {}) }}"
+        body: "{{ tikv_settings }}"
 
     - name: See whether the settings changed
       ansible.builtin.uri:
