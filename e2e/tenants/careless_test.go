@@ -264,11 +264,11 @@ func TestALeakOfLocksCostsOnlyItsOwnTransactions(t *testing.T) {
 	writer := n.startsLog()
 	start := n.shop.now()
 	require.Empty(t, n.shop.prewrite(start, time.Hour, []string{"b/job"}))
-	for i := range allowed + 200 {
-		require.Empty(t, n.careless.prewrite(n.careless.now(), time.Hour, []string{fmt.Sprint("a/", i)}))
+	for i := range allowed + 500 {
+		require.Empty(t, n.careless.prewrite(n.careless.now(), time.Hour, []string{fmt.Sprint("a/", i), fmt.Sprint("a/more/", i)}))
 	}
 	n.awaitLog(writer)
-	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locks() == allowed-1 })
+	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locks() == 2*(allowed-1) })
 	require.Nil(t, n.shop.commit(start, n.shop.now(), "b/job"))
 }
 

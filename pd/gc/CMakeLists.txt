@@ -1,5 +1,5 @@
 tikv_library(NAME pd_gc PCH proto
-  SOURCES collector.cc keyspace_purger.cc lock_inquiry.cc lock_patrol.cc lock_resolver.cc old_transactions.cc
+  SOURCES collector.cc keyspace_purger.cc lock_inquiry.cc lock_patrol.cc lock_removal.cc lock_resolver.cc old_transactions.cc
     overdue.cc policy.cc range_changes.cc route.cc
   DEPS pd_cluster pd_tso lib_metrics lib_rpc proto protocol)
 

@@ -1,17 +1,15 @@
 #include "pd/gc/lock_patrol.h"
 
 #include <deque>
-#include <set>
 
 #include "lib/base/cluster_format.h"
-#include "lib/base/memcomparable.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/cluster.h"
 #include "pd/gc/lock_inquiry.h"
+#include "pd/gc/lock_removal.h"
 #include "pd/tso/tso.h"
-#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 namespace {
@@ -22,61 +20,6 @@ absl::Status CheckPatrolFormat(Cluster* cluster) {
   const int format = cluster->Read([](const ClusterState& s) { return s.usable_format(); });
   return CheckFeatureFormat("the lock patrol", kLockCareFormat, format);
 }
-
-// Removes an ended transaction's locks from the regions of some keys, one region after another.
-// Kept alive by its call.
-class LockRemoval : public std::enable_shared_from_this<LockRemoval> {
- public:
-  LockRemoval(RegionCaller caller, OldTransactions::Visit visit, LockDecision verdict,
-              Callback<absl::Status> done)
-      : caller_(std::move(caller)),
-        visit_(std::move(visit)),
-        verdict_(std::move(verdict)),
-        done_(std::move(done)) {}
-
-  // A region that fails does not keep the others from being swept.
-  void Next() {
-    std::set<std::string>& keys = visit_.keys;
-    if (keys.empty()) return std::move(done_)(status_);
-    const auto route = caller_.locate(EncodeMemcomparable(keys.extract(keys.begin()).value()));
-    if (!route.ok()) return OnSwept(route.status());
-    while (!keys.empty() && route->region->Contains(EncodeMemcomparable(*keys.begin()))) {
-      keys.erase(keys.begin());
-    }
-    if (verdict_.state() == LockDecision::State::kEnded) {
-      kvrpcpb::ResolveLockRequest request;
-      request.set_commit_version(verdict_.commit_ts());
-      Sweep<kvrpcpb::ResolveLockResponse>(*route, "KvResolveLock", std::move(request));
-    } else {
-      kvrpcpb::PessimisticRollbackRequest request;
-      request.set_for_update_ts(visit_.for_update_ts);
-      Sweep<kvrpcpb::PessimisticRollbackResponse>(*route, "KVPessimisticRollback",
-                                                  std::move(request));
-    }
-  }
-
- private:
-  template <class Response, class Request>
-  void Sweep(const RegionRoute& route, const char* method, Request request) {
-    request.set_start_version(visit_.key.txn.start_ts);
-    AddPrimaryHash(&request, visit_.key.txn.primary_hash);
-    caller_.Call<Response>(route, method, std::move(request),
-                           [self = shared_from_this()](const absl::StatusOr<Response>& response) {
-                             self->OnSwept(StatusOfResponse(response));
-                           });
-  }
-
-  void OnSwept(const absl::Status& status) {
-    status_.Update(status);
-    Next();
-  }
-
-  const RegionCaller caller_;
-  OldTransactions::Visit visit_;
-  const LockDecision verdict_;
-  Callback<absl::Status> done_;
-  absl::Status status_;
-};
 
 }  // namespace
 
@@ -113,6 +56,10 @@ class LockPatrol::Term : public std::enable_shared_from_this<Term> {
   // Pushes and removals have limits of their own, so that long sweeps delay no push.
   static constexpr int kMaxInquiries = 32;
   static constexpr int kMaxRemovals = 16;
+  // Among many locks each sweep is costly, so removals queue up and share a few.
+  static constexpr int kMaxRemovalsInACrowd = 2;
+  // A sweep that is repeated has to pass the locks of all others again.
+  static constexpr std::chrono::seconds kSweepTimeoutInACrowd{300};
 
   std::optional<uint64_t> NowTs() const {
     if (!patrol_.cluster_->bootstrapped() || !host_.tso->IsServing()) return std::nullopt;
@@ -206,7 +153,7 @@ class LockPatrol::Term : public std::enable_shared_from_this<Term> {
   // Visits under way.
   int inquiries_ = 0;
   int removals_ = 0;
-  std::deque<std::pair<OldTransactions::Visit, LockDecision>> due_removals_;
+  std::deque<DueRemoval> due_removals_;
 };
 
 void LockPatrol::Term::OnVerdict(OldTransactions::Visit visit,
@@ -218,27 +165,33 @@ void LockPatrol::Term::OnVerdict(OldTransactions::Visit visit,
     PROBE("patrol: pushes a live transaction");
     return EndVisit(visit.key, {.pushed_ts = verdict->pushed_ts()});
   }
-  due_removals_.emplace_back(std::move(visit), *verdict);
+  if (verdict->state() == State::kEnded && verdict->commit_ts() == 0)
+    known_.OnRolledBack(visit.key);
+  due_removals_.push_back({std::move(visit), *verdict});
   StartRemovals();
 }
 
 void LockPatrol::Term::StartRemovals() {
-  while (removals_ < kMaxRemovals && !due_removals_.empty() && leads()) {
+  const bool crowded = known_.size() > OldTransactions::kMaxLongTtls;
+  const int limit = crowded ? kMaxRemovalsInACrowd : kMaxRemovals;
+  while (removals_ < limit && !due_removals_.empty() && leads()) {
     PROBE("patrol: removes the locks of a transaction");
-    auto [visit, verdict] = std::move(due_removals_.front());
-    due_removals_.pop_front();
+    std::vector<DueRemoval> batch = TakeRemovalBatch(&due_removals_);
+    std::vector<OldTransaction::Key> keys;
+    keys.reserve(batch.size());
+    for (const DueRemoval& removal : batch) keys.push_back(removal.visit.key);
     ++removals_;
-    if (patrol_.sweeps_ != nullptr) patrol_.sweeps_->Add();
-    const auto done = [self = shared_from_this(), key = visit.key](const absl::Status& status) {
-      self->host_.executor->Post([self, key, status] {
+    if (patrol_.sweeps_ != nullptr) patrol_.sweeps_->Add(keys.size());
+    const auto done = [self = shared_from_this(), keys](const absl::Status& status) {
+      self->host_.executor->Post([self, keys, status] {
         --self->removals_;
-        self->EndVisit(key, {.status = status, .ended = true});
+        for (const auto& key : keys) self->EndVisit(key, {.status = status, .ended = true});
         self->StartRemovals();
       });
     };
-    std::make_shared<LockRemoval>(RegionCaller::Of(patrol_.cluster_, patrol_.channels_),
-                                  std::move(visit), std::move(verdict), done)
-        ->Next();
+    RegionCaller caller = RegionCaller::Of(patrol_.cluster_, patrol_.channels_);
+    if (crowded) caller.timeout = kSweepTimeoutInACrowd;
+    RemoveLocks(std::move(caller), std::move(batch), done);
   }
 }
 

@@ -1,7 +1,6 @@
 #include "pd/gc/old_transactions.h"
 
 #include <algorithm>
-#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -30,14 +29,29 @@ size_t BytesOf(const std::set<std::string>& keys) {
   return bytes;
 }
 
+// Where the half begins whose primary keys share the longest prefix.  REQUIRES: sorted by those.
+ptrdiff_t DensestHalf(const std::vector<OldTransaction*>& txns) {
+  const ptrdiff_t half = std::ssize(txns) / 2;
+  ptrdiff_t best = 0, longest = 0;
+  for (auto it = txns.begin(); it + half != txns.end(); ++it) {
+    const std::string& primary = (*it)->primary;
+    const ptrdiff_t shared =
+        std::ranges::mismatch(primary, it[half]->primary).in1 - primary.begin();
+    if (shared > longest) best = it - txns.begin();
+    longest = std::max(longest, shared);
+  }
+  return best;
+}
+
 }  // namespace
 
 replicapb::PatrolRequest OldTransactions::BeginRound(uint64_t now_ts) {
   ++round_;
-  paging_ = false;
   replicapb::PatrolRequest request;
   request.set_started_before(EarlierBy(now_ts, Ms(times_.interval)));
-  for (const auto& [key, entry] : entries_) {
+  for (auto& [key, entry] : entries_) {
+    if (entry.rolled_back && entry.txn.writes)
+      entry.txn.pushed_ts = EarlierBy(now_ts, Ms(times_.push_lag));
     if (entry.txn.pushed_ts <= key.txn.start_ts) continue;
     replicapb::PatrolRequest::Pushed* pushed = request.add_pushed();
     pushed->set_start_ts(key.txn.start_ts);
@@ -48,7 +62,7 @@ replicapb::PatrolRequest OldTransactions::BeginRound(uint64_t now_ts) {
 }
 
 void OldTransactions::Add(const replicapb::PatrolResponse& report, MonotonicTime now) {
-  paging_ |= report.partial();
+  if (report.partial()) paged_round_ = round_;
   for (const PatrolledLock& lock : report.locks()) {
     const Key key{protocol::TxnId::Of(lock.start_ts(), lock.primary()),
                   lock.kind() == PatrolledLock::PESSIMISTIC};
@@ -82,7 +96,7 @@ bool OldTransactions::IsGone(const Entry& entry, bool complete, MonotonicTime no
   const bool swept = entry.txn.ended && entry.txn.error.empty() && !entry.txn.doomed;
   if (complete || (swept && entries_.size() > kMaxLongTtls)) return true;
   return now - entry.last_seen > kForgetAfter &&
-         (!paging_ || round_ - entry.last_round > kMaxPages);
+         (paged_round_ < entry.last_round || round_ - entry.last_round > kMaxPages);
 }
 
 void OldTransactions::EndRound(bool complete, MonotonicTime now) {
@@ -106,18 +120,16 @@ size_t OldTransactions::EndSurplus(uint64_t now_ts) {
   }
   if (lasting.size() <= kMaxLongTtls) return 0;
   std::ranges::stable_sort(lasting, {}, &OldTransaction::primary);
-  // Each with the length of the prefix that it shares with so many after it.
-  constexpr size_t kCrowd = kMaxLongTtls / 2;
-  std::vector<std::pair<ptrdiff_t, size_t>> crowded;
-  for (size_t i = 0; i + kCrowd < lasting.size(); ++i) {
-    const std::string& primary = lasting[i]->primary;
-    const auto end = std::ranges::mismatch(primary, lasting[i + kCrowd]->primary).in1;
-    crowded.emplace_back(end - primary.begin(), i);
+  const size_t surplus = lasting.size() - kMaxLongTtls;
+  while (lasting.size() > kMaxLongTtls) {
+    // In steps, since another prefix may come to have the most.
+    const size_t count = std::min(lasting.size() - kMaxLongTtls, lasting.size() / 8);
+    const auto first = lasting.begin() + DensestHalf(lasting);
+    const auto last = first + static_cast<ptrdiff_t>(count);
+    std::for_each(first, last, [](OldTransaction* txn) { txn->surplus = true; });
+    lasting.erase(first, last);
   }
-  std::ranges::sort(crowded, std::greater());
-  crowded.resize(lasting.size() - kMaxLongTtls);
-  for (const auto& [shared, i] : crowded) lasting[i]->surplus = true;
-  return crowded.size();
+  return surplus;
 }
 
 bool OldTransactions::IsDue(const Key& key, const Entry& entry, uint64_t now_ts,

@@ -89,13 +89,15 @@ class OldTransactions {
   void Add(const replicapb::PatrolResponse& report, MonotonicTime now);
   // `complete`: every store has reported all its transactions.
   void EndRound(bool complete, MonotonicTime now);
-  // Has the transactions beyond kMaxLongTtls ended, and returns how many.  It takes them from where
-  // their primary keys lie densest, which spares the neighbours of an application that leaks.
+  // Has the transactions beyond kMaxLongTtls ended, and returns how many.  It takes them from the
+  // longest prefix that most of their primary keys share, which spares the neighbours of a leak.
   size_t EndSurplus(uint64_t now_ts);
 
   // Takes turns among those that are due.  A transaction has one visit at a time, and at most one
   // in a round.
   std::optional<Visit> NextVisit(uint64_t now_ts, MonotonicTime now);
+  // During its visit.  It counts as pushed from now on, so that a long sweep holds no feed back.
+  void OnRolledBack(const Key& key) { entries_.at(key).rolled_back = true; }
   void OnVisited(const Key& key, const Finding& finding, MonotonicTime now);
 
   // Has the transaction rolled back unless it has committed.  Without `primary`, only one may have
@@ -114,6 +116,7 @@ class OldTransactions {
     uint64_t last_round = 0;
     uint64_t visited_round = 0;
     bool visiting = false;
+    bool rolled_back = false;
     MonotonicTime next_visit;
     int fruitless = 0;       // Visits in a row that failed, or left the same locks.
     std::string swept_from;  // The first of `keys` at the last visit that ended it.
@@ -127,7 +130,7 @@ class OldTransactions {
   const PatrolTimes times_;
   std::map<Key, Entry> entries_;
   uint64_t round_ = 0;
-  bool paging_ = false;  // A report of this round was partial.
+  uint64_t paged_round_ = 0;  // The last in which a report was partial.
   size_t bytes_ = 0;
   Key last_visited_;
 };

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pd/gc/lock_removal.h"
 #include "proto/extension_fields.h"
 #include "protocol/timestamp.h"
 
@@ -147,10 +148,38 @@ TEST_F(OldTransactionsTest, ATransactionIsKeptWhileItsStoreReportsOtherPages) {
   Round();
   report_.Clear();
   report_.set_partial(true);
+  Round(/*complete=*/false);
+  report_.Clear();  // Its later reports time out.
   while (second_ < 1030) Round(/*complete=*/false);
   EXPECT_EQ(known_.size(), 1u);
   while (second_ < 1050) Round(/*complete=*/false);
   EXPECT_EQ(known_.size(), 0u);
+}
+
+TEST_F(OldTransactionsTest, EndedTransactionsShareASweep) {
+  for (uint64_t i = 0; i <= 100; ++i) Lock(TsAt(990) + i, "p");
+  Round();
+  std::deque<DueRemoval> due;
+  kvrpcpb::CheckTxnStatusResponse committed;
+  committed.set_commit_version(TsAt(999));
+  ASSERT_TRUE(Round());
+  while (const auto visit = known_.NextVisit(TsAt(second_), now())) {
+    due.push_back({*visit, visit->decision});
+    ASSERT_TRUE(due.back().verdict.OnPrimary(committed));
+  }
+  EXPECT_EQ(TakeRemovalBatch(&due).size(), 100u);
+  EXPECT_TRUE(due.empty());
+}
+
+TEST_F(OldTransactionsTest, ARolledBackTransactionHoldsNothingWhileItIsSwept) {
+  Lock(TsAt(998), "p");
+  Round();
+  known_.OnRolledBack(Round().value().key);
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_FALSE(Round());
+    ASSERT_EQ(request_.pushed_size(), 1);
+    EXPECT_EQ(request_.pushed(0).ts(), TsAt(second_ - 1));
+  }
 }
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kLockOverheadBytes = 104;
 constexpr size_t kLargeTransactionLocks = 256;
-constexpr size_t kMaxUntrackedTransactions = 4;
+constexpr size_t kFreeUntrackedTransactions = 4;  // The keys of further ones take budget.
 
 }  // namespace
 
@@ -39,8 +39,8 @@ void LockSet::Add(std::string_view data_key, std::string_view record) {
   if (known != by_txn_.end()) known->second.floor = std::min(known->second.floor, floor);
   const bool large = known != by_txn_.end() && known->second.tracked >= kLargeTransactionLocks;
   const size_t bytes = kLockOverheadBytes + data_key.size();
-  if (!budget_.Fits(bytes + (large ? budget_.limit / 2 : 0)) ||
-      BUGGIFY("cdc: the budget for locks is used up")) {
+  const size_t left_to_others = known == by_txn_.end() ? 0 : budget_.limit / (large ? 2 : 4);
+  if (!budget_.Fits(bytes + left_to_others) || BUGGIFY("cdc: the budget for locks is used up")) {
     PROBE("cdc: a lock exceeds the budget");
     return AddUntracked(data_key, lock->txn, floor);
   }
@@ -53,7 +53,11 @@ void LockSet::Add(std::string_view data_key, std::string_view record) {
 void LockSet::AddUntracked(std::string_view data_key, TxnId txn, uint64_t floor) {
   const auto known = by_txn_.find(txn);
   if (known != by_txn_.end() && !known->second.untracked.empty()) return;
-  if (untracked_txns_ < kMaxUntrackedTransactions) {
+  const size_t bytes =
+      untracked_txns_ < kFreeUntrackedTransactions ? 0 : kLockOverheadBytes + data_key.size();
+  if (bytes == 0 || (known != by_txn_.end() && budget_.Fits(bytes))) {
+    budget_.Take(bytes);
+    untracked_bytes_ += bytes;
     ++untracked_txns_;
     by_txn_.try_emplace(txn, Locks{.floor = floor}).first->second.untracked = data_key;
   } else if (!rest_ || txn.start_ts <= rest_->start_ts) {
@@ -75,6 +79,7 @@ void LockSet::Clear() {
   Erase(by_key_.begin(), by_key_.end());
   by_txn_.clear();
   untracked_txns_ = 0;
+  budget_.Return(std::exchange(untracked_bytes_, 0));
   rest_.reset();
 }
 

@@ -36,10 +36,10 @@ struct MemoryBudget {
   MemoryBudget* whole = nullptr;  // That this one is a part of, if any.
 };
 
-// Of the locks that exceed the budget it keeps one for each of a few transactions, and the oldest
-// of the rest.  It keeps those for good: whoever finds one gone must start over.  Large
-// transactions get only half of the budget, so that the others can still be followed.  Not
-// thread-safe.
+// Large transactions get only half of the budget, and its last quarter is kept for the first lock
+// of each transaction.  Of the locks beyond that it keeps one for each transaction while there is
+// room, and the oldest of the rest.  It keeps those for good: whoever finds one gone must start
+// over.  Not thread-safe.
 class LockSet {
  public:
   // A lock of a put or a delete.
@@ -86,6 +86,7 @@ class LockSet {
   // The primary hash 0, which is never pushed, stands for the rest of the untracked locks.
   ByTxn by_txn_;
   size_t untracked_txns_ = 0;
+  size_t untracked_bytes_ = 0;
   std::optional<TxnId> rest_;
 };
 

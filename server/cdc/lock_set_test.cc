@@ -79,5 +79,21 @@ TEST(LockSetTest, ALateLockHoldsFromItsFloor) {
   EXPECT_EQ(locks.Limit(kNonePushed), 5U);
 }
 
+TEST(LockSetTest, ManyMidsizeTransactionsCanAllBePushed) {
+  MemoryBudget budget{.limit = 100'000};
+  LockSet locks(&budget);
+  std::vector<std::pair<TxnId, uint64_t>> pushes;
+  for (uint64_t ts = 1; ts <= 50; ++ts) {
+    for (uint64_t i = 0; i < 100; ++i) Lock(&locks, "z" + std::to_string(100 * ts + i), ts);
+    pushes.emplace_back(TxnId::Of(ts, ""), 500);
+  }
+  PushedTransactions pushed;
+  for (int round = 0; round < 2; ++round) pushed.Update(pushes, {});
+  EXPECT_EQ(locks.Limit(pushed), 500U);
+  EXPECT_LE(budget.used, budget.limit);
+  locks.Clear();
+  EXPECT_EQ(budget.used, 0U);
+}
+
 }  // namespace
 }  // namespace tikv::server::cdc

@@ -53,6 +53,7 @@ void SpreadSample(std::vector<std::string>* keys) {
 absl::StatusOr<replicapb::PatrolResponse> LockReporter::Report(uint64_t started_before) {
   LockTracker::Candidates candidates = tracker_->StartedBefore(started_before);
   const LockSummary first = std::exchange(resume_at_, {});
+  if (first == LockSummary()) tracker_->RetryOverflow(started_before);
   replicapb::PatrolResponse report;
   report.set_partial(first != LockSummary() || tracker_->needs_scan());
   size_t bytes = 0;

@@ -11,7 +11,7 @@ namespace tikv::server {
 namespace {
 
 constexpr size_t kTrackedLockOverhead = 112;
-constexpr size_t kMaxLargePerShard = 16;
+constexpr size_t kSampleOverhead = 160;
 
 size_t HashOfKey(std::string_view data_key) { return std::hash<std::string_view>()(data_key); }
 
@@ -22,9 +22,29 @@ LockSummary SummaryOf(const LockRecord& lock) {
 }  // namespace
 
 // Keeps the key with the lower hash, so that the samples spread over a transaction's regions.
-void LockTracker::Sample::Cover(std::string_view other_key, uint64_t other_floor) {
-  if (data_key.empty() || HashOfKey(other_key) < HashOfKey(data_key)) data_key = other_key;
-  floor = std::min(floor, other_floor);
+void LockTracker::Shard::Cover(std::string_view data_key, const Entry& entry, size_t max_bytes) {
+  const auto [it, is_new] = large.try_emplace(entry.lock);
+  Sample& sample = it->second;
+  sample.floor = std::min(sample.floor, entry.floor);
+  const size_t hash = HashOfKey(data_key), old_hash = HashOfKey(sample.data_key);
+  if (!is_new && (hash >= old_hash || sample_bytes >= max_bytes)) return;
+  sample_bytes += data_key.size() + (is_new ? kSampleOverhead : 0);
+  sample_bytes -= sample.data_key.size();
+  samples.erase({old_hash, entry.lock});
+  samples.emplace(hash, entry.lock);
+  sample.data_key = data_key;
+}
+
+bool LockTracker::Shard::RemoveSamples(std::string_view data_key) {
+  if (large.empty()) return false;
+  const size_t hash = HashOfKey(data_key), before = large.size();
+  for (auto it = samples.lower_bound({hash, {}}); it != samples.end() && it->first == hash;) {
+    const bool same = large.at(it->second).data_key == data_key;
+    if (same) sample_bytes -= data_key.size() + kSampleOverhead;
+    if (same) large.erase(it->second);
+    it = same ? samples.erase(it) : std::next(it);
+  }
+  return large.size() < before;
 }
 
 LockTracker::Shard& LockTracker::ShardOf(std::string_view data_key) {
@@ -57,9 +77,9 @@ void LockTracker::Add(std::string_view data_key, const LockSummary& lock, uint64
   }
   auto& overflow = shard.overflow[lock.changes_value];
   const bool reduces = shard.bytes >= max_shard_bytes_ && !overflow && !shard.large.contains(lock);
-  if (reduces) shard.ReduceLargest();
-  if (const auto large = shard.large.find(lock); large != shard.large.end()) {
-    large->second.Cover(data_key, floor);
+  if (reduces) shard.ReduceLargest(max_shard_bytes_);
+  if (shard.large.contains(lock)) {
+    shard.Cover(data_key, {lock, floor}, max_shard_bytes_);
   } else if (shard.bytes < max_shard_bytes_) {
     shard.locks.emplace_hint(reduces ? shard.locks.end() : it, data_key, Entry{lock, floor});
     shard.bytes += data_key.size() + kTrackedLockOverhead;
@@ -68,22 +88,27 @@ void LockTracker::Add(std::string_view data_key, const LockSummary& lock, uint64
   }
 }
 
-void LockTracker::Shard::ReduceLargest() {
+// It frees an eighth of the locks or none, so that it need not run again for each new lock.
+void LockTracker::Shard::ReduceLargest(size_t max_bytes) {
   std::map<LockSummary, size_t> counts;
   for (const auto& [key, entry] : locks) ++counts[entry.lock];
-  const auto largest = std::ranges::max_element(counts, {}, [](const auto& e) { return e.second; });
-  if (largest == counts.end() || largest->first.txn.primary_hash == 0 ||
-      largest->second < std::max<size_t>(locks.size() / kMaxLargePerShard, 2) ||
-      large.size() >= kMaxLargePerShard) {
-    return;
+  std::multimap<size_t, LockSummary, std::greater<>> by_count;
+  for (const auto& [lock, count] : counts) {
+    if (count > 1 && lock.txn.primary_hash != 0) by_count.emplace(count, lock);
   }
-  Sample& sample = large[largest->first];
+  std::set<LockSummary> chosen;
+  size_t freed = 0;
+  for (auto it = by_count.begin(); it != by_count.end() && freed <= locks.size() / 8; ++it) {
+    freed += it->first;
+    chosen.insert(it->second);
+  }
+  if (freed <= locks.size() / 8 || sample_bytes >= max_bytes) return;
   for (auto it = locks.begin(); it != locks.end();) {
-    if (it->second.lock != largest->first) {
+    if (!chosen.contains(it->second.lock)) {
       ++it;
       continue;
     }
-    sample.Cover(it->first, it->second.floor);
+    Cover(it->first, it->second, max_bytes);
     bytes -= it->first.size() + kTrackedLockOverhead;
     it = locks.erase(it);
   }
@@ -97,10 +122,7 @@ void LockTracker::Remove(std::string_view data_key) {
     shard.bytes -= data_key.size() + kTrackedLockOverhead;
     shard.locks.erase(it);
   }
-  if (std::erase_if(shard.large, [&](const auto& e) { return e.second.data_key == data_key; }) >
-      0) {
-    RequestScan();
-  }
+  if (shard.RemoveSamples(data_key)) RequestScan();
   for (auto& overflow : shard.overflow) {
     if (!overflow || overflow->second != data_key) continue;
     RequestScan();
@@ -110,7 +132,22 @@ void LockTracker::Remove(std::string_view data_key) {
 
 absl::Status LockTracker::Scan() {
   needs_scan_ = false;  // First: a later request may concern what the iterator does not see.
+  for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
+    Shard& shard = shards_[i];
+    const MutexLock guard(&shard.mutex);
+    shard.overflow = {};
+  }
   return ScanRange("", "").status();
+}
+
+void LockTracker::RetryOverflow(uint64_t ts) {
+  for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
+    Shard& shard = shards_[i];
+    const MutexLock guard(&shard.mutex);
+    for (const auto& overflow : shard.overflow) {
+      if (overflow && overflow->first.txn.start_ts < ts) RequestScan();
+    }
+  }
 }
 
 absl::StatusOr<bool> LockTracker::ScanRange(std::string lower, std::string upper) {
@@ -211,7 +248,7 @@ size_t LockTracker::MemoryBytes() {
   for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
     Shard& shard = shards_[i];
     const MutexLock guard(&shard.mutex);
-    bytes += shard.bytes;
+    bytes += shard.bytes + shard.sample_bytes;
   }
   return bytes;
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,9 @@ struct TrackedLock {
 // Mirrors the applied writes to the lock family.  Locks also vanish with ranges and replicas, so
 // each is looked up in the engine before it is reported.
 //
-// When memory runs out, a large transaction is reduced to a few of its locks.  If that makes no
-// room, only the oldest of the further locks is kept.  Once a lock that stands for others is gone,
-// the tracker needs a scan.
+// When memory runs out, the largest transactions are reduced to a few locks each.  If that makes
+// no room, only the oldest of the further locks is kept.  Once a lock that stands for others is
+// gone, the tracker needs a scan.
 class LockTracker {
  public:
   // The data keys that may hold each transaction's locks.
@@ -56,6 +57,8 @@ class LockTracker {
 
   // ---- one thread, which may wait for the disk ----
   absl::Status Scan();
+  // Asks for a scan if a lock that began below `ts` has found no room, since there may be some now.
+  void RetryOverflow(uint64_t ts);
   // The lock with the lowest limit, if that is below `ts`.  It counts only if needs_scan() is false
   // afterwards.
   absl::StatusOr<std::optional<TrackedLock>> Oldest(uint64_t ts, const PushedTransactions& pushed);
@@ -74,8 +77,6 @@ class LockTracker {
   struct Sample {
     std::string data_key;
     uint64_t floor = UINT64_MAX;  // The lowest of the locks that it stands for.
-
-    void Cover(std::string_view other_key, uint64_t other_floor);
   };
   // The locks whose keys hash to it.
   struct Shard {
@@ -84,11 +85,18 @@ class LockTracker {
     size_t bytes ABSL_GUARDED_BY(mutex) = 0;
     // One key for all locks of a large transaction.
     std::map<LockSummary, Sample> large ABSL_GUARDED_BY(mutex);
+    std::set<std::pair<size_t, LockSummary>> samples ABSL_GUARDED_BY(mutex);  // By hash of the key.
+    size_t sample_bytes ABSL_GUARDED_BY(mutex) = 0;
     // One for all that found no room, by changes_value.  Its primary is not known.
     std::array<std::optional<std::pair<LockSummary, std::string>>, 2> overflow
         ABSL_GUARDED_BY(mutex);
 
-    void ReduceLargest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+    // Locks and samples may each take `max_bytes`.
+    void ReduceLargest(size_t max_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+    void Cover(std::string_view data_key, const Entry& entry, size_t max_bytes)
+        ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+    // Returns whether there was one.
+    bool RemoveSamples(std::string_view data_key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   };
 
   void RequestScan() { needs_scan_ = true; }

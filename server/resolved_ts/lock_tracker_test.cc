@@ -145,5 +145,27 @@ TEST_F(LockTrackerTest, ALateLockHoldsFromItsFloor) {
   EXPECT_EQ(Oldest(80), 0U);
 }
 
+TEST_F(LockTrackerTest, ManyMidsizeTransactionsCanAllBePushed) {
+  for (uint64_t ts = 1; ts <= 40; ++ts) {
+    for (int i = 0; i < 300; ++i)
+      Write(std::to_string(i) + "/" + std::to_string(ts), ts, false, RecordType::kPut, "p");
+    Push(ts, "p", 500);
+  }
+  LockTracker tracker(engine_.get(), /*max_bytes=*/512 << 10);
+  ASSERT_TRUE(tracker.Scan().ok());
+  EXPECT_EQ(tracker.Oldest(UINT64_MAX, pushed_)->value().limit_ts, 500U);
+  EXPECT_FALSE(tracker.needs_scan());
+}
+
+TEST_F(LockTrackerTest, ALockThatFoundNoRoomCanBePushedOnceThereIsSome) {
+  Oldest();
+  for (uint64_t ts = 100; ts < 1100; ++ts) Write(std::to_string(ts), ts);
+  Write("late", 10);
+  for (uint64_t ts = 100; ts < 1100; ++ts) Write(std::to_string(ts), 0);
+  Push(10, "late", 500);
+  ASSERT_TRUE(LockReporter(&tracker_).Report(UINT64_MAX).ok());
+  EXPECT_EQ(Oldest(), 500U);
+}
+
 }  // namespace
 }  // namespace tikv::server
