@@ -50,7 +50,20 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 	if err != nil {
 		return err
 	}
-	put, closeClients, err := spreadRawPuts(ctx, e, fillRegions)
+	if err := e.loadForMoves(ctx, fillRegions); err != nil {
+		return err
+	}
+	if err := e.addStores(ctx, 1); err != nil {
+		return err
+	}
+	e.settle()
+	syscall.Sync()
+	return e.cluster.Admin("POST", "/pd/api/v1/stores/limit", fmt.Sprintf(`{"rate": %d}`, fillStoreLimit), nil)
+}
+
+// loadForMoves writes every key to so many regions, and leaves no background work due.
+func (e *env) loadForMoves(ctx context.Context, regions int) error {
+	put, closeClients, err := spreadRawPuts(ctx, e, regions)
 	if err != nil {
 		return err
 	}
@@ -66,21 +79,13 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 	if err := e.shedRaftLogs(ctx, put); err != nil {
 		return err
 	}
-	if _, err := e.cluster.AddStore(4); err != nil {
-		return err
-	}
-	if err := errors.Join(e.cluster.WaitReady(ctx), e.pinServers()); err != nil {
-		return err
-	}
 	// Or the compactions that loading has left due would fall into one of the two periods.
-	for _, store := range e.cluster.Stores[:3] {
+	for _, store := range e.cluster.Stores {
 		if err := store.Compact(ctx, "default"); err != nil {
 			return err
 		}
 	}
-	e.settle()
-	syscall.Sync()
-	return e.cluster.Admin("POST", "/pd/api/v1/stores/limit", fmt.Sprintf(`{"rate": %d}`, fillStoreLimit), nil)
+	return nil
 }
 
 // shedRaftLogs writes until the stores have deleted the Raft log of the loading. They do so when they
@@ -107,20 +112,8 @@ func (e *env) measureFill(ctx context.Context, limit float64) (Values, error) {
 	}
 	defer client.Close()
 	loadCtx, stop := context.WithCancel(ctx)
-	gets := startSteadyLoad(loadCtx, func(ctx context.Context, random *rand.Rand) error {
-		value, err := client.Get(ctx, []byte(benchKey(random.IntN(e.keys))))
-		if err == nil && len(value) != valueBytes {
-			err = errors.New("a value is missing")
-		}
-		return err
-	})
-	puts := startSteadyLoad(loadCtx, func(ctx context.Context, random *rand.Rand) error {
-		return client.Put(ctx, []byte(benchKey(random.IntN(e.keys))), randomValue(random.Uint64()))
-	})
-	time.Sleep(e.pause(5*time.Second, 0))
-	before := period{begin: time.Now()}
-	time.Sleep(time.Duration(e.seconds * float64(time.Second)))
-	before.end = time.Now()
+	gets, puts := e.startGetsAndPuts(loadCtx, client)
+	before := e.calmPeriod()
 	during, bytes, err := e.awaitFill(ctx)
 	stop()
 	if err := errors.Join(err, gets.wait(), puts.wait()); err != nil {
@@ -140,6 +133,29 @@ func (e *env) measureFill(ctx context.Context, limit float64) (Values, error) {
 	e.compareP99(v, "put", puts, before, during)
 	e.notes = append(e.notes, fmt.Sprintf("limits: %.0f MiB/s, %d peers a minute", limit, fillStoreLimit))
 	return v, nil
+}
+
+func (e *env) startGetsAndPuts(ctx context.Context, client *rawkv.Client) (gets, puts *steadyLoad) {
+	gets = startSteadyLoad(ctx, func(ctx context.Context, random *rand.Rand) error {
+		value, err := client.Get(ctx, []byte(benchKey(random.IntN(e.keys))))
+		if err == nil && len(value) != valueBytes {
+			err = errors.New("a value is missing")
+		}
+		return err
+	})
+	puts = startSteadyLoad(ctx, func(ctx context.Context, random *rand.Rand) error {
+		return client.Put(ctx, []byte(benchKey(random.IntN(e.keys))), randomValue(random.Uint64()))
+	})
+	return gets, puts
+}
+
+// calmPeriod lets a load warm up and then run undisturbed.
+func (e *env) calmPeriod() period {
+	time.Sleep(e.pause(5*time.Second, 0))
+	calm := period{begin: time.Now()}
+	time.Sleep(time.Duration(e.seconds * float64(time.Second)))
+	calm.end = time.Now()
+	return calm
 }
 
 func (e *env) compareP99(v Values, name string, load *steadyLoad, before, during period) {

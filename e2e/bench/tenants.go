@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -79,10 +78,11 @@ func enforcementCost(ctx context.Context, e *env) (Values, error) {
 		}
 		defer both[i].client.Close()
 	}
-	if v["get_more_cpu_percent"], err = e.moreCPU(ctx, "gets", both, rounds, (*txnTables).get); err != nil {
+	stores := [2][]*cluster.Process{e.cluster.Stores, e.cluster.Stores}
+	if v["get_more_cpu_percent"], err = e.moreCPU(ctx, "gets", both, stores, rounds, (*txnTables).get); err != nil {
 		return nil, err
 	}
-	if v["put_more_cpu_percent"], err = e.moreCPU(ctx, "puts", both, rounds, (*txnTables).putInOnePhase); err != nil {
+	if v["put_more_cpu_percent"], err = e.moreCPU(ctx, "puts", both, stores, rounds, (*txnTables).putInOnePhase); err != nil {
 		return nil, err
 	}
 	if err := e.timeRevocations(ctx, both[1], v); err != nil {
@@ -126,30 +126,6 @@ func (e *env) timeRevocation(ctx context.Context, request func(context.Context) 
 		}
 	}
 	return longest, nil
-}
-
-// moreCPU is the median over short rounds of how much more the second client's work costs the store, in per cent.
-func (e *env) moreCPU(ctx context.Context, name string, clients [2]*txnTables, rounds int,
-	work func(*txnTables, context.Context, *rand.Rand) error) (float64, error) {
-	var more []float64
-	for range rounds {
-		var cpu [2]float64
-		for _, turn := range rand.Perm(2) {
-			before := feedCPUSince(e.cluster.Stores[0], feedCPU{})
-			_, err := fixedWork(ctx, 64, 1_000, func(ctx context.Context, _ int) error {
-				random := rand.New(rand.NewPCG(rand.Uint64(), 1))
-				return retryConflicts(func() error { return work(clients[turn], ctx, random) })
-			})
-			if err != nil {
-				return 0, err
-			}
-			cpu[turn] = feedCPUSince(e.cluster.Stores[0], before).all
-		}
-		more = append(more, 100*(cpu[1]/cpu[0]-1))
-	}
-	margin := min(.5, 1/math.Sqrt(float64(rounds)))
-	e.notes = append(e.notes, fmt.Sprintf("%s: %+.1f to %+.1f %% at 95 %% confidence", name, quantileOf(more, .5-margin), quantileOf(more, .5+margin)))
-	return quantileOf(more, .5), nil
 }
 
 // noteIdleCPU shows the part of the cost that no request causes.
