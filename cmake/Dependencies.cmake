@@ -18,16 +18,21 @@ find_program(PROTOC protoc REQUIRED)
 include(RocksDB)
 
 # The servers and tikv-ctl build without the libraries of the operator and the tests.
-# tikv_optional_part(VARIABLE "what" PACKAGE...) sets the variable if all packages are installed.
+# tikv_optional_part(VARIABLE "what" PACKAGE...) sets the variable if all packages are installed.  One whose name
+# begins with "lib" comes from pkg-config, as PkgConfig::NAME_PC.
 macro(tikv_optional_part variable what)
   set(${variable} ON)
   foreach(package IN ITEMS ${ARGN})
     find_package(${package} CONFIG QUIET)
+    if(NOT ${package}_FOUND AND "${package}" MATCHES "^lib")
+      pkg_check_modules(${package}_PC QUIET IMPORTED_TARGET ${package})
+      set(${package}_FOUND ${${package}_PC_FOUND})
+    endif()
     if(NOT ${package}_FOUND)
       message(STATUS "Leaving out ${what}: ${package} is not installed")
       set(${variable} OFF)
     endif()
   endforeach()
 endmacro()
-tikv_optional_part(TIKV_OPERATOR "the operator" cpprestsdk yaml-cpp)
-tikv_optional_part(TIKV_TESTS "the tests" cpprestsdk yaml-cpp GTest benchmark)
+tikv_optional_part(TIKV_OPERATOR "the operator" cpprestsdk libmariadb yaml-cpp)
+tikv_optional_part(TIKV_TESTS "the tests" cpprestsdk libmariadb yaml-cpp GTest benchmark)

@@ -46,7 +46,7 @@ cluster:
   # Lets `helm uninstall` delete the cluster, which otherwise keeps running:
   # deletionPolicy: Delete
   # For SQL:
-  # tidb: {replicas: 2}
+  # tidb: {replicas: 2, rootPasswordSecretName: tidb-root}
 
 # Admits only the cluster's own pods, the operator and the peers below; see docs/deploy/network-policy.md.  Each list
 # is the `from` of a NetworkPolicy: entries with podSelector, namespaceSelector or both, or with ipBlock.

@@ -31,13 +31,8 @@ kubectl create secret generic pull; kubectl create configmap extra --from-litera
 // createCluster creates the cluster basic with these fields, and waits until it is ready.
 func (k *kubernetes) createCluster(fields string) {
 	k.Helper()
-	k.sh(fmt.Sprintf(`kubectl apply -f - <<'END'
-apiVersion: tikv.org/v1alpha2
-kind: TikvCluster
-metadata: {name: basic}
-spec: {version: %s, %s}
-END
-kubectl wait tikvcluster/basic --for=condition=Ready --timeout=5m`, version, fields))
+	k.sh("kubectl apply -f - <<'END'\n" + manifest("basic", fields) + "END")
+	k.sh("kubectl wait tikvcluster/basic --for=condition=Ready --timeout=5m")
 }
 
 // TestNamedObjects deletes and edits each object that a cluster names.  It says so, keeps its pods and serves.

@@ -92,3 +92,21 @@ func TestDeletedNodes(t *testing.T) {
 	load.stop(t)
 	k.check(table.CheckScans(k.ctx, false))
 }
+
+// TestLateNode loses the only node of a zone that the rules need.  Its store's replacement waits for the next one.
+func TestLateNode(t *testing.T) {
+	k := startNodePool(t)
+	k.sh(edit(`{"placement": {"zones": ["zone-2", "zone-3", "zone-4"]}}`))
+	k.awaitPlacementMet("True", "")
+	k.withClient(pdAddress, putMarker)
+	k.check(k.Nodes[3].PowerOff())
+	k.sh("kubectl delete node node-4; kubectl wait pod/basic-tikv-3 --for=create --timeout=5m")
+	k.sh("kubectl wait pod/basic-tikv-3 --for=condition=PodScheduled=False --timeout=1m")
+	k.sh("kubectl get pod/basic-tikv-3 -o jsonpath='{.spec.affinity.nodeAffinity}' | grep zone-4")
+	k.addNode()
+	k.sh("kubectl label --overwrite node node-5 topology.kubernetes.io/zone=zone-4")
+	k.awaitField("pod/basic-tikv-3", ".spec.nodeName", "node-5")
+	k.members(3)
+	k.awaitLayout("any", "Voter zone-2, Voter zone-3, Voter zone-4", "")
+	k.withClient(pdAddress, getMarker)
+}

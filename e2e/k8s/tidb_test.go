@@ -2,12 +2,16 @@ package k8s
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
 
 	"e2e/process/cluster"
 	"e2e/sql/tidb"
@@ -67,8 +71,59 @@ func TestTiDB(t *testing.T) {
 	}
 	k.expectSQL(fmt.Sprint(stop()), "select count(*) from test.t")
 
+	k.protectRoot()
+
 	k.sh(edit(`{"tidb": null}`))
 	k.sh("kubectl wait pods,services -l app.kubernetes.io/component=tidb --for=delete --timeout=3m")
+	k.stores(3)
+}
+
+// protectRoot sets and changes root's password, and connects from outside.
+func (k *kubernetes) protectRoot() {
+	store := func(password string) {
+		k.sh("kubectl create secret generic root --from-file=password=/dev/stdin --dry-run=client -o yaml <<'END' | kubectl apply -f -\n" +
+			password + "\nEND")
+	}
+	k.sh(edit(`{"tidb": {"externalService": {"type": "NodePort"}}}`))
+	k.complains("Blocked", "needs rootPasswordSecretName")
+	k.sh(edit(`{"tidb": {"rootPasswordSecretName": "root"}}`))
+	k.complains("Blocked", "set security.cluster-verify-cn")
+	k.sh(edit(`{"tidb": {"config": "security.cluster-verify-cn = [\"basic\"]"}}`))
+	k.complains("Blocked", "Secret root does not exist")
+	k.sh("! kubectl get service basic-tidb-external")
+
+	const first = `it's "ä" \ @:/ -- ;`
+	store(first)
+	k.stores(3)
+	k.failsWith("alert", `curl -sSk --noproxy '*' "https://$(kubectl get pods -l app.kubernetes.io/component=tidb `+
+		`--sort-by=.metadata.creationTimestamp -o jsonpath='{.items[-1].status.podIP}'):10080/status"`)
+	outside := k.sh(`kubectl get node node-1 -o jsonpath='{.status.addresses[0].address}:'
+kubectl get service basic-tidb-external -o jsonpath='{.spec.ports[0].nodePort}'`)
+	logIn := func(password, statement string) error {
+		config := mysql.NewConfig()
+		config.User, config.Passwd, config.Net, config.Addr, config.TLSConfig = "root", password, "tcp", outside, "preferred"
+		connector, err := mysql.NewConnector(config)
+		k.check(err)
+		db := sql.OpenDB(connector)
+		defer db.Close()
+		_, err = db.ExecContext(k.ctx, statement)
+		return err
+	}
+	k.until("the password", func() error { return logIn(first, "do 1") })
+	require.ErrorContains(k, logIn("", "do 1"), "Access denied")
+
+	k.sh(edit(`{"tidb": {"config": "[security]\nauto-tls = true\ncluster-verify-cn = [\"basic\"]"}}`))
+	k.awaitObserved()
+	k.stores(3)
+	k.until("TLS for SQL", func() error { return logIn(first, "set global require_secure_transport = on") })
+	store("second")
+	k.until("the second password", func() error { return logIn("second", "do 1") })
+	k.stores(3)
+
+	k.check(logIn("second", "alter user root identified by 'by hand'"))
+	store("third")
+	k.complains("Blocked", "a password that the operator does not know")
+	store("by hand")
 	k.stores(3)
 }
 

@@ -155,6 +155,10 @@ var basicGroups = []Group{{
 	Unit:   "^operator_",
 	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake|TestManualHasPlainForms"}},
 }, {
+	Name: "operator-mutants", About: "that a test fails for each guard that is taken out of the operator", Minutes: 3, ColdMinutes: 5,
+	Paths: words("operator/reconcile/ e2e/sim/mutants/operator"), Debian: words("python3"), Targets: words("operator-mutants"),
+	Suites: []Suite{{Name: "mutants", Load: Core, Command: `"$BIN/operator-mutants" --gtest_brief=1 '--gtest_filter=-*OperatorDies/*/1:*TheOperatorDies*:*Random*'`}},
+}, {
 	Name: "tools", About: "the checkers, lint rules, build scripts and benchmark program", Minutes: 2, ColdMinutes: 4,
 	Paths:  words("e2e/tidy/ e2e/sim/ e2e/bench/ e2e/setup/ cmake/ Makefile"),
 	Debian: words("python3"), Targets: servers, GoPrograms: words("bench"),

@@ -41,6 +41,8 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-machines", "failing nodes", 5, "Machines", ""),
 	kubernetes("k8s-nodes", "replacing every node, with local volumes", 14, "DrainedNodes DeletedNodes",
 		"operator/reconcile/replace operator/reconcile/lost_volumes deploy/argocd"),
+	kubernetes("k8s-mishaps", "sick neighbours, unused claims and a zone's late node", 8, "Mishaps LateNode",
+		"operator/reconcile/report_waits operator/node/pd_look operator/spec/data_location"),
 	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
 	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
 	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS", "operator/node/certificates"),

@@ -31,6 +31,7 @@ ADAPTERS = {
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
     r"curl/": ("lib/objstore",),
     r"lzma\.h": ("server/storage/raw", "client/backup"),
+    r"mysql(d_error)?\.h": ("operator/node",),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),
     r"spdlog/": ("lib/log",),

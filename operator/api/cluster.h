@@ -71,6 +71,7 @@ struct TidbSpec {
   std::string image = "pingcap/tidb:v8.5.3";
   std::string config;
   RawJson resources, pod;
+  std::string root_password_secret_name;
   std::optional<SqlService> external_service;
 
   Template AsTemplate() const {
@@ -83,6 +84,7 @@ struct TidbSpec {
     f("config", config);
     f("resources", resources);
     f("podTemplate", pod);
+    f("rootPasswordSecretName", root_password_secret_name);
     f("externalService", external_service);
   }
   friend bool operator==(const TidbSpec&, const TidbSpec&) = default;
@@ -290,12 +292,14 @@ struct CurrentStep {
   std::string target;   // The instance.
   std::string waiting;  // "12 leaders to move off store 4"
   absl::Time since = kNever, deadline = kNever;
+  absl::Time waiting_since = kNever;  // When `waiting` last changed.
 
   template <class F>
   void Fields(F& f) {
     f("name", name);
     f("target", target);
     f("waitingFor", waiting);
+    f("waitingSince", waiting_since);
     f("since", since);
     f("deadline", deadline);
   }
@@ -356,7 +360,8 @@ struct ClusterStatus {
   InstanceCounts pd, stores;
   std::optional<InstanceCounts> tidb;  // With spec.tidb, like the next.
   std::string tidb_address;
-  std::string gc_lifetime;  // Set while the operator manages PD's gc.lifetime.
+  std::string root_password_version;  // Of the secret whose password TiDB has accepted.
+  std::string gc_lifetime;            // Set while the operator manages PD's gc.lifetime.
   std::optional<CurrentStep> current_step;
   int64_t observed_generation = 0;
   Rollout rollout;
@@ -384,6 +389,7 @@ struct ClusterStatus {
     f("stores", stores);
     f("tidb", tidb);
     f("tidbAddress", tidb_address);
+    f("rootPasswordVersion", root_password_version);
     f("gcLifetime", gc_lifetime);
     f("currentStep", current_step);
     f("observedGeneration", observed_generation);

@@ -299,6 +299,13 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
                    memory->configured.push_back({ask.who, ask.config, std::move(refusal)});
                    return absl::OkStatus();
                  },
+                 [&](const reconcile::SetRootPassword& ask) -> absl::Status {
+                   ASSIGN_OR_RETURN(std::string refusal,
+                                    ApplyRootPassword(&client, ports_.sql, owner, ask));
+                   memory->configured.push_back(
+                       {reconcile::SetRootPassword::kWho, ask.version, std::move(refusal)});
+                   return absl::OkStatus();
+                 },
                  [&](const reconcile::Event& event) -> absl::Status {
                    ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(event.ref));
                    ports_.events->Record({object, ports_.cache->UidOf(event.ref), event.warning,

@@ -14,6 +14,7 @@
 #include "operator/node/dependencies.h"
 #include "operator/node/job_logs.h"
 #include "operator/node/pd_look.h"
+#include "operator/node/root_password.h"
 #include "operator/node/tenant_secrets.h"
 #include "operator/node/x509.h"
 
@@ -52,6 +53,7 @@ struct ClusterPorts {
   // Where PD is asked; it is stopped before Clusters goes.  If null, each pass waits for PD itself.
   tikv::TaskRunner* pd_pool = nullptr;
   std::function<void(const std::string& cluster)> wake;  // Asks for a pass, from that pool.
+  SqlAsRoot sql;
 };
 
 // Carries out what reconcile::Reconcile decides.  Thread-safe for different clusters.

@@ -27,7 +27,8 @@ reconcile::DependencyState Inspect(const api::Json& object, const std::string& k
   if (kube::Find(object, {"data", key.c_str()}) == nullptr) return {"has no entry \"" + key + '"'};
   std::string text;
   absl::Base64Unescape(kube::TextAt(object, {"data", key.c_str()}), &text);
-  return {.fingerprint = KeyFingerprint(std::move(text))};
+  return {.fingerprint = KeyFingerprint(std::move(text)),
+          .version = kube::TextAt(object, {"metadata", "resourceVersion"})};
 }
 
 }  // namespace

@@ -25,6 +25,7 @@
 #include "operator/node/clusters.h"
 #include "operator/node/connection.h"
 #include "operator/node/pds.h"
+#include "operator/node/sql_client.h"
 
 namespace tikv_operator::node {
 namespace {
@@ -173,7 +174,8 @@ Scope Operator::MakeScope(const std::string& ns) {
       scope.cache.get(), client, events.get(), &pds,
       [this](const Credentials& who) { return std::make_unique<HttpPds>(&clock, who); }, &clock,
       [this] { return IsLeader(); }, log, options.allow_privileged_pods, &pd_pool,
-      [this](const std::string& cluster) { controller->Add(cluster, kube::Lane::kSoon); }});
+      [this](const std::string& cluster) { controller->Add(cluster, kube::Lane::kSoon); },
+      RunSqlAsRoot});
   return scope;
 }
 

@@ -12,6 +12,7 @@
 #include "operator/spec/releases.h"
 #include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
+#include "operator/spec/tidb.h"
 #include "operator/spec/user_metadata.h"
 
 namespace tikv_operator::reconcile {
@@ -279,7 +280,8 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
     RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kTikv, name, group));
     RETURN_IF_ERROR(CheckAutoscaling(name, group));
   }
-  return CheckTidb(pass, cluster);
+  RETURN_IF_ERROR(CheckTidb(pass, cluster));
+  return spec::CheckTidbStatusPort(cluster);
 }
 
 }  // namespace tikv_operator::reconcile

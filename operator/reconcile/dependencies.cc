@@ -3,6 +3,7 @@
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/tidb.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -135,7 +136,10 @@ std::map<spec::Reference, bool> DependenciesOf(const api::TikvCluster& cluster) 
   }
   // A node may have the image, or credentials of its own.
   for (const auto& secret : wanted.image_pull_secrets) add({"Secret", secret.name}, false);
-  if (wanted.tidb) add_template(wanted.tidb->pod, false);
+  if (wanted.tidb) {
+    add_template(wanted.tidb->pod, false);
+    add({"Secret", wanted.tidb->root_password_secret_name, spec::kPasswordEntry}, false);
+  }
   const auto add_storage = [&](const api::BackupStorage& storage) {
     add({"Secret", storage.secret_name}, false);
     add(KeyIn(storage.encryption_secret_name), false);

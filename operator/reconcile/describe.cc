@@ -18,6 +18,9 @@ struct Describer {
   std::string operator()(const Configure& a) const {
     return fmt::format("Configure {} with {}", a.who, a.body);
   }
+  std::string operator()(const SetRootPassword& a) const {
+    return fmt::format("SetRootPassword at {} from secret {}", a.host, a.secret);
+  }
   std::string operator()(const Event& a) const {
     return Of("Event", a.ref) + ": " + a.reason + ": " + a.message;
   }

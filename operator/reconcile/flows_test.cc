@@ -240,6 +240,32 @@ TEST_P(FlowTest, EndWellWhileInstancesFailAtRandom) {
   }
 }
 
+// Either failover repairs it, or the cluster names a command.
+TEST_P(FlowTest, EndReadyOrBlockedWhenInstancesFailAtRandomForGood) {
+  const World begin = Begin();
+  for (uint64_t seed = 1; seed <= 4 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    tikv::Random random(seed);
+    World world = begin;
+    GetParam().act(world);
+    for (uint64_t accident = 0; accident <= seed % 2; ++accident) {
+      world.Run(static_cast<int>(random.Uniform(15)));
+      const std::vector<api::Pod> pods = world.Look().pods;
+      if (!pods.empty()) world.PowerOff(pods[random.Uniform(pods.size())].meta.name);
+      world.Skip(absl::ZeroDuration());
+    }
+    for (int hours = 0; hours < 4; ++hours) {
+      world.Run(3);
+      world.Skip(absl::Hours(1));
+      ASSERT_TRUE(world.Settle()) << world.Log();
+      if (world.Condition("Ready") == "True: AsWanted") break;
+    }
+    EXPECT_THAT(world.complaints(), IsEmpty()) << world.Log();
+    if (world.Condition("Ready") == "True: AsWanted") continue;
+    EXPECT_THAT(world.Message("Blocked"), testing::HasSubstr("`kubectl ")) << world.Log();
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(All, FlowTest, testing::ValuesIn(AllFlows()),
                          [](const auto& info) { return info.param.name; });
 

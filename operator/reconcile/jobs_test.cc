@@ -73,6 +73,9 @@ class Jobs : public testing::Test {
     const api::Condition* condition = api::FindCondition(seen_.cluster.status.conditions, type);
     return condition->status + ": " + condition->message;
   }
+  std::string WhyBlocked() const {
+    return api::FindCondition(seen_.cluster.status.conditions, "Blocked")->reason;
+  }
   std::string Request(const api::RecoveryRequest& request) {
     seen_.cluster.meta.annotations[api::kRecoverAnnotation] = api::ToJson(request).dump();
     After(absl::Seconds(1));
@@ -217,6 +220,7 @@ TEST_F(Jobs, ARestoreNeverFallsBackToAnEmptyCluster) {
   seen_.schedules[0].spec.suspend = false;
   End(1, "tikv-ctl: no backup\n");
   EXPECT_EQ(Shown("Ready"), "False: tikv-ctl: no backup");
+  EXPECT_EQ(WhyBlocked(), "RestoreFailed");
   EXPECT_EQ(seen_.backups.at(0).status.message, "waiting for the cluster to be restored");
   seen_.cluster.spec.bootstrap = {};
   After(absl::Minutes(1));
@@ -397,6 +401,7 @@ TEST_F(Standby, TheOldManifestDoesNotUndoAPromotion) {
   End(1, "tikv-ctl: no leader\n");
   After(absl::Seconds(15));
   EXPECT_EQ(Shown("Ready"), "False: tikv-ctl: no leader");
+  EXPECT_EQ(WhyBlocked(), "PromotionFailed");
   EXPECT_THAT(args_, testing::HasSubstr(R"("promote","--detach")"));
   End(0);
   After(absl::Hours(1));
@@ -446,6 +451,10 @@ TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {
               testing::HasSubstr("is not lost"));
   seen_.pods.back().ready = false;
   EXPECT_EQ(Request({api::kRecoverQuorum, uid, "2", {"basic-tikv-2"}}), "Running: ");
+  Running().at(0)->trouble = "no such image";
+  After(absl::Seconds(1));
+  EXPECT_EQ(WhyBlocked(), "RecoveryCannotStart");
+  Running().at(0)->trouble.clear();
   Running().at(0)->runs = true;
   seen_.pd.reset();
   EXPECT_EQ(Request({api::kRebuildPd, uid}), "Running: ");

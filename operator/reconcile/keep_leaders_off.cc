@@ -26,8 +26,22 @@ void EndDrain(Pass& pass, Store* store) {
   store->status.drain.reset();
 }
 
+// The budget then holds a drain for longer than leaders are kept away.
+bool AnotherStaysAway(const Pass& pass, const Store& store) {
+  return std::ranges::any_of(pass.stores, [&](const Store& s) {
+    const api::Condition* ready = api::FindCondition(s.status.conditions, "Ready");
+    return &s != &store && !s.removed && !s.id.empty() && !s.ready() && ready != nullptr &&
+           ready->status == "False" &&
+           pass.now >= ready->last_transition + pass.cluster.spec.evict_timeout;
+  });
+}
+
 void Drain(Pass& pass, Store* store, const std::string& why) {
   std::optional<api::Drain>& drain = store->status.drain;
+  if (why != kOnRequest && AnotherStaysAway(pass, *store)) {
+    if (drain) EndDrain(pass, store);  // It begins anew before the budget opens.
+    return;
+  }
   if (!drain || drain->node != why) {
     const bool other = std::any_of(pass.stores.begin(), pass.stores.end(), [&](const Store& s) {
       return &s != store && pass.IsDraining(s);

@@ -126,8 +126,12 @@ void Leave(Pass& pass, Store* store) {
   if (store->pd == nullptr) {
     // It never served: nothing to move.  One that PD knew and does not know now is another matter.
     if (store->status.id.empty()) return Retire(pass, store);
-    return pass.Block("StoreUnknown",
-                      fmt::format("PD no longer knows {} (store {})", name, store->status.id));
+    return pass.Block(
+        "StoreUnknown",
+        fmt::format("PD no longer knows {} (store {}), so its claim is kept. If `tikv-ctl cluster` "
+                    "shows that no region lacks a replica, remove the finalizer with `kubectl edit "
+                    "tikvstore {}` and delete that object",
+                    name, store->status.id, name));
   }
   if (store->pd->state == "Offline") return Watch(pass, store);
   std::string why = WhyNotNow(pass, *store);

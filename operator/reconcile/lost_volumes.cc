@@ -54,6 +54,8 @@ void CheckMember(Pass& pass, Member* member) {
   const bool others = std::ranges::any_of(
       pass.members, [&](const Member& m) { return &m != member && m.healthy(); });
   if (others) return ReplaceForLostVolume(pass, member);
+  // The service may still lead to the lost member.  That is no reason to advise a recovery.
+  if (2 * std::ranges::count_if(pass.members, &Member::ready) > std::ssize(pass.members)) return;
   // An empty PD would begin another cluster, to which none of the data belongs.
   const bool all_lost = std::ranges::all_of(
       pass.members, [](const Member& m) { return m.id.empty() || LostVolume(m); });

@@ -77,13 +77,32 @@ TEST_F(UserSettings, APdSettingIsResetOnceItLeavesTheSpec) {
 }
 
 TEST_F(UserSettings, TidbGetsAnExternalServiceOnRequest) {
-  Apply(R"({"tidb": {"image": "tidb:1", "externalService": {"sourceRanges": ["10.0.0.0/8"]}}})");
+  world_.password_refusal = "no";
+  world_.EditSpec(R"({"tidb": {"image": "tidb:1", "rootPasswordSecretName": "root",
+                               "externalService": {"sourceRanges": ["10.0.0.0/8"]}}})");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_EQ(world_.Condition("Ready"), "False: RootPasswordNotSet");
+  EXPECT_EQ(world_.Find("Service", "basic-tidb-external"), nullptr);
+  world_.password_refusal = "";
+  Apply("{}");
   const api::Json* service = world_.Find("Service", "basic-tidb-external");
   ASSERT_NE(service, nullptr);
   EXPECT_EQ((*service)["spec"]["type"], "LoadBalancer");
   EXPECT_EQ((*service)["spec"]["loadBalancerSourceRanges"][0], "10.0.0.0/8");
   Apply(R"({"tidb": {"externalService": null}})");
   EXPECT_EQ(world_.Find("Service", "basic-tidb-external"), nullptr);
+}
+
+TEST_F(UserSettings, RootsPasswordFollowsItsSecretAndOutlastsARollback) {
+  Apply(R"({"tidb": {"image": "tidb:1"}})");
+  world_.EditSpec(R"({"tidb": {"image": "crashing", "rootPasswordSecretName": "root"}})");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_EQ(world_.Condition("Blocked"), "True: ChangeRolledBack");
+  EXPECT_EQ(world_.Look().cluster.status.root_password_version, "1");
+  world_.password_version = "2";
+  Apply(R"({"tidb": {"image": "tidb:1"}})");
+  EXPECT_EQ(world_.Look().cluster.status.root_password_version, "2");
+  EXPECT_THAT(ActionsOf(world_.Look()), testing::IsEmpty());
 }
 
 }  // namespace

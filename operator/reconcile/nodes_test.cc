@@ -89,6 +89,10 @@ TEST_P(LocalVolumes, ALostQuorumNamesTheCommandAndKeepsTheClaims) {
 TEST_P(LocalVolumes, AReplacementWaitsInTheZoneThatTheRulesNeed) {
   Apply(R"({"placement": {"zones": ["z1", "z2", "z3"]}})");
   world_.DeleteNode("c");
+  world_.reaches_pd = false;
+  Apply();
+  EXPECT_EQ(world_.Condition("Blocked"), "False: NothingToSeeTo");
+  world_.reaches_pd = true;
   Apply();
   world_.Skip(absl::Minutes(10));
   Apply();

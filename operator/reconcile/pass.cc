@@ -281,6 +281,9 @@ void Pass::Step(std::string_view name, std::string_view target, std::string wait
   const std::optional<api::CurrentStep>& before = seen.cluster.status.current_step;
   const bool same = before && before->name == name && before->target == target;
   step->since = same ? before->since : now;
+  const bool unchanged =
+      same && before->waiting == step->waiting && before->waiting_since != api::kNever;
+  step->waiting_since = unchanged ? before->waiting_since : now;
 }
 
 void Pass::Block(std::string reason, std::string message) {
@@ -345,6 +348,12 @@ bool Pass::IsReplicating() const {
   return seen.pd->health->fewest_voters < std::min(up, unsure ? wanted.most : wanted.fewest);
 }
 
+std::string Pass::MissingReplicas() const {
+  const int64_t missing = seen.pd->placement ? seen.pd->placement->regions_missing_voters : 0;
+  return fmt::format("{}regions to get their missing replicas",
+                     missing > 1 ? fmt::format("{} ", missing) : "");
+}
+
 std::string Pass::WhyNotDisturb(const Instance* target) const {
   if (!seen.pd) return "PD does not answer: " + seen.pd_error;
   if (frozen) return "pods to be able to start again";
@@ -375,7 +384,7 @@ std::string Pass::WhyNotDisturb(const Instance* target) const {
     }
   }
   if (IsReplicating() && (target == nullptr || target->component != spec::kPd)) {
-    return "regions to get their missing replicas";
+    return MissingReplicas();
   }
   for (const auto& down : seen.pd->down_peers) {
     const auto is_target = [&](const Store& s) {

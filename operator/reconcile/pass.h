@@ -211,6 +211,8 @@ class Pass {
   }
   // Some regions have fewer replicas than the stores that are up could hold.
   bool IsReplicating() const;
+  // What a step waits for meanwhile.  REQUIRES: IsReplicating().
+  std::string MissingReplicas() const;
   // Why nothing but `target` may be taken down now; empty when it may.
   std::string WhyNotDisturb(const Instance* target) const;
   // Which regions would lose their quorum without the store, as PD says; empty if none would.

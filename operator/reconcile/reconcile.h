@@ -19,7 +19,7 @@
 
 namespace tikv_operator::reconcile {
 
-// What became of a Configure of the last pass.
+// What became of a Configure or SetRootPassword of the last pass.
 struct Configured {
   std::string who, config;  // As asked.
   std::string refusal;      // In the program's words; empty: it runs with it now.
@@ -38,6 +38,7 @@ constexpr char kActionFailed[] = "ActionFailed", kNameTaken[] = "NameTaken",
 struct DependencyState {
   std::string problem;      // Such as "does not exist"; empty if there is none.
   std::string fingerprint;  // Of the entry, if that is an encryption key.
+  std::string version;      // Changes whenever the entry does.
 };
 
 // What is known now.  All objects carry the label kClusterLabel with the cluster's name, but for
@@ -146,6 +147,13 @@ struct Configure {
   std::string url, body;
 };
 
+// Gives TiDB's root the password in the secret, and logs in with it.  The outcome comes back as
+// Observed::configured, under kWho and `version`.
+struct SetRootPassword {
+  static constexpr char kWho[] = "root@tidb";
+  std::string host, secret, version;
+};
+
 // A line for `kubectl describe`.
 struct Event {
   api::Ref ref;
@@ -155,7 +163,7 @@ struct Event {
 };
 
 using Action = std::variant<Apply, DryRun, Patch, Probe, PutStatus, SetFinalizers, Delete, PdCall,
-                            Configure, Event>;
+                            Configure, SetRootPassword, Event>;
 
 // Actions that depend on each other: the first that fails ends the task.
 struct Task {

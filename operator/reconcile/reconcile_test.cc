@@ -90,7 +90,7 @@ const std::vector<Case>& Repairs() {
          seen.pd->stores.clear();
          seen.kv_groups[0].spec.replicas = 0;
        },
-       {"Apply TiKVGroup default/basic-tikv", "Apply TikvStore default/basic-tikv-2"}},
+       {"Apply TiKVGroup default/basic-tikv"}},
       {"a group was scaled to an even number of members",
        [](Observed& seen) { seen.pd_groups[0].spec.replicas = 4; },
        {"Apply PDGroup default/basic-pd"}},
@@ -386,6 +386,9 @@ TEST(Reconcile, AsksAboutRegionsRatherThanStores) {
   EXPECT_EQ(ConditionOf(seen, "Available"), "True: Serving");
   seen.pd->health->without_quorum = 1;
   EXPECT_EQ(ConditionOf(seen, "Available"), "False: QuorumLost");
+  seen.pd->stores[0].state = seen.pd->stores[1].state = "Up";
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "False: QuorumLost");
+  seen.pd->stores[0].state = seen.pd->stores[1].state = "Disconnected";
   seen.pd->health.reset();  // An older PD.
   EXPECT_EQ(ConditionOf(seen, "Available"), "False: StoresAway");
   EXPECT_EQ(ConditionOf(seen, "Degraded"), "True: StoresAway");

@@ -254,7 +254,7 @@ void ReportCluster(Pass& pass) {
 void ReportStatus(Pass& pass) {
   if (pass.IsReplicating()) {
     pass.Wait(absl::Seconds(2));
-    pass.Step("Replicate", pass.cluster.meta.name, "regions to get their missing replicas");
+    pass.Step("Replicate", pass.cluster.meta.name, pass.MissingReplicas());
   }
   ReportInstances(pass);
   ReportGroups(pass);

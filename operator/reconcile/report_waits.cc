@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -12,10 +13,19 @@ namespace {
 // Longer than a restart takes, or than an autoscaler needs for a node.
 constexpr absl::Duration kPatience = absl::Minutes(5);
 
+// Failover has had its chance after this long.
+absl::Duration FailoverPatience(const Pass& pass) {
+  const absl::Duration down = pass.seen.pd ? pass.seen.pd->max_store_down : absl::Minutes(30);
+  return down + pass.cluster.spec.failover.after + kPatience;
+}
+
+absl::Duration UnreadyFor(const Pass& pass, const api::Pod* pod) {
+  if (pod == nullptr || pod->ready) return absl::ZeroDuration();
+  return pass.now - std::max(pod->meta.created, pod->ready_since);
+}
+
 bool StaysUnready(const Pass& pass, const Instance& instance) {
-  const api::Pod* pod = instance.pod;
-  return pod != nullptr && !pod->ready && !pod->serves &&
-         pass.now >= std::max(pod->meta.created, pod->ready_since) + kPatience;
+  return UnreadyFor(pass, instance.pod) >= kPatience && !instance.pod->serves;
 }
 
 void ReportPdWithoutQuorum(Pass& pass) {
@@ -83,13 +93,82 @@ void ReportUnschedulable(Pass& pass) {
   }
 }
 
+// No failover replaces TiDB, a sidecar or an instance that has never joined.
+void ReportFailingPods(Pass& pass) {
+  std::vector<const api::Pod*> pods = TidbPods(pass);
+  for (const Instance* instance : pass.Instances()) {
+    if (!instance->leaving() && (instance->id.empty() || instance->hampered()))
+      pods.push_back(instance->pod);
+  }
+  for (const api::Pod* pod : pods) {
+    if (UnreadyFor(pass, pod) < kPatience || pod->trouble.empty()) continue;
+    return pass.Block("PodCannotStart",
+                      fmt::format("{0} does not start: correct the spec, or the cause that "
+                                  "`kubectl describe pod {0}` shows. {1}",
+                                  pod->meta.name, pod->trouble));
+  }
+}
+
+// These report their own failures, and may take days.
+bool IsOpenEnded(const Pass& pass, const api::CurrentStep& step) {
+  const auto job_runs = [&](const api::Pod& pod) {
+    return pod.runs && pass.job_pods.contains(pod.meta.name);
+  };
+  const bool is_job = step.name == "Restore" || step.name == "Follow" || step.name == "Promote" ||
+                      step.name == "Recover";
+  return step.name == kWaitForWindow || (is_job && std::ranges::any_of(pass.seen.pods, job_runs));
+}
+
+// Whatever else keeps the cluster from being ready, and has stopped moving.
+void ReportStall(Pass& pass) {
+  if (pass.cluster.spec.paused || !pass.failures.empty()) return;
+  const absl::Time overdue = pass.now - FailoverPatience(pass);
+  const auto stalled = [&](const std::string& what, absl::Time since) {
+    pass.Block("Stalled",
+               fmt::format("since {}, {}. `kubectl tikv status {}` shows each instance: bring back "
+                           "those that are down, or run `kubectl tikv decommission INSTANCE`",
+                           api::FormatTime(since), what, pass.cluster.meta.name));
+  };
+  if (const std::optional<api::CurrentStep>& step = pass.step; step && !IsOpenEnded(pass, *step)) {
+    if (step->waiting_since > overdue) return;
+    return stalled(fmt::format("{} has been waiting for: {}", step->target, step->waiting),
+                   step->waiting_since);
+  }
+  const auto check = [&](const std::vector<api::Condition>& conditions, const char* type,
+                         const std::string& subject) {
+    const api::Condition* found = api::FindCondition(conditions, type);
+    if (found == nullptr || found->status != "False" || found->last_transition > overdue) return;
+    stalled(fmt::format("{} has not been {}: {}", subject, type,
+                        found->message.empty() ? found->reason : found->message),
+            found->last_transition);
+  };
+  // After a stop, the conditions are older than the pods.
+  const bool starting = std::ranges::any_of(pass.members, [&](const Member& m) {
+    return m.pod == nullptr ? !LostVolume(m) : m.pod->meta.created > pass.now - kPatience;
+  });
+  if (starting) return;
+  for (const Member& m : pass.members) check(m.status.conditions, "Ready", m.meta.name);
+  for (const Store& s : pass.stores) check(s.status.conditions, "Ready", s.meta.name);
+  for (const api::Pod* pod : TidbPods(pass)) {
+    if (const absl::Time since = pass.now - UnreadyFor(pass, pod); since <= overdue)
+      stalled(pod->meta.name + " has not been Ready", since);
+  }
+  if (!pass.step && !IsAvailable(pass).yes)
+    check(pass.cluster.status.conditions, "Available", "the cluster");
+}
+
 }  // namespace
 
 void ReportWaits(Pass& pass) {
-  if (pass.cluster.spec.stopped || pass.cluster.meta.being_deleted()) return;
+  if (pass.cluster.spec.stopped || pass.cluster.meta.being_deleted()) {
+    if (pass.step) ReportStall(pass);
+    return;
+  }
   ReportPdWithoutQuorum(pass);
   ReportUnusedClaims(pass);
   ReportUnschedulable(pass);
+  ReportFailingPods(pass);
+  ReportStall(pass);
 }
 
 }  // namespace tikv_operator::reconcile

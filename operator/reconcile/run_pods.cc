@@ -5,6 +5,7 @@
 #include "lib/base/status.h"
 #include "operator/reconcile/capacity.h"
 #include "operator/reconcile/placement.h"
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pods.h"
@@ -211,7 +212,9 @@ void RunPods(Pass& pass) {
   }
   for (Store& store : pass.stores) {
     const bool nothing_to_move = store.leaving() && (store.id.empty() || store.removed);
-    Run(pass, &store, !nothing_to_move);
+    // Only PD knows the zone that a new store has to fill, and its volume will keep it there.
+    const bool zone_unknown = store.id.empty() && !pass.seen.pd && ManagesRules(pass.cluster);
+    Run(pass, &store, !nothing_to_move && !zone_unknown);
   }
   DropOldConfigs(pass);
 }

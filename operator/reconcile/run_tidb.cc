@@ -25,17 +25,6 @@ void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
   }
 }
 
-void EnsureSqlService(Pass& pass) {
-  if (const std::optional<api::SqlService>& wanted = pass.cluster.spec.tidb->external_service) {
-    const api::ExternalAccess access{"", wanted->type, wanted->annotations, wanted->source_ranges};
-    pass.Ensure(spec::ExternalService(spec::TidbService(pass.cluster), access, {}),
-                pass.seen.services);
-    return;
-  }
-  const std::string name = spec::TidbGroupName(pass.cluster) + spec::kExternalSuffix;
-  if (const api::Service* there = FindByName(pass.seen.services, name)) pass.EnsureDeleted(*there);
-}
-
 // Why working pods may not be replaced yet; empty if they may.
 std::string WhyStoresComeFirst(Pass& pass) {
   if (pass.spec_refused) return "a valid spec";
@@ -172,6 +161,10 @@ absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster) {
   if (!tidb) return absl::OkStatus();
   if (tidb->image.empty()) return tikv::InvalidArgument("spec.tidb.image is missing");
   if (tidb->replicas < 0) return tikv::InvalidArgument("spec.tidb.replicas must not be negative");
+  if (tidb->external_service && tidb->root_password_secret_name.empty()) {
+    return tikv::InvalidArgument(
+        "spec.tidb.externalService needs rootPasswordSecretName, or anybody could log in as root");
+  }
   const std::string name = spec::TidbGroupName(pass.cluster);
   if (std::ranges::count(cluster.spec.tikv, spec::kTidb, &api::StoreGroupTemplate::name) > 0 ||
       std::ranges::any_of(pass.stores, [&](const Store& s) { return s.spec.group == name; })) {
@@ -183,6 +176,7 @@ absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster) {
 
 void RunTidb(Pass& pass) {
   if (!pass.cluster.spec.tidb) {
+    pass.cluster.status.root_password_version.clear();
     DeleteTidbObjects(pass, pass.seen.pods);
     DeleteTidbObjects(pass, pass.seen.services);
     DeleteTidbObjects(pass, pass.seen.budgets);
@@ -197,7 +191,7 @@ void RunTidb(Pass& pass) {
   pass.BeginTask();
   pass.Ensure(spec::TidbService(pass.cluster), pass.seen.services);
   pass.BeginTask();
-  EnsureSqlService(pass);
+  ManageSqlAccess(pass);
   const int64_t min_available = std::max<int64_t>(pass.cluster.spec.tidb->replicas - 1, 0);
   pass.BeginTask();
   pass.Ensure(spec::Budget(pass.cluster, spec::kTidb, min_available), pass.seen.budgets);

@@ -49,7 +49,7 @@ void AddStores(Pass& pass, Group* group, int64_t missing) {
 }
 
 // Of those that the placement rules can spare: one that does not work, else one from the fullest
-// zone, else the newest.
+// zone, else the newest.  It needs PD to know the zones.
 Store* PickLeaving(const Pass& pass, const std::vector<Store*>& staying) {
   std::map<std::string, int> zones;
   for (const Store* store : staying) ++zones[ZoneOf(pass, *store)];
@@ -71,7 +71,7 @@ void ScaleStores(Pass& pass) {
     const int64_t missing = group.replicas() - static_cast<int64_t>(staying.size());
     if (missing > 0) {
       AddStores(pass, &group, missing);
-    } else if (missing < 0 && !any_leaving) {
+    } else if (missing < 0 && !any_leaving && pass.seen.pd) {
       Store* store = PickLeaving(pass, staying);
       store->Leave(api::kScaled);
       any_leaving = true;

@@ -64,7 +64,9 @@ std::vector<Slip> AllSlips() {
       {"/claims", json(R"({"labels": {"team": "a"}})"), kHarmless},
       {"/services", json(R"({"labels": {"tikv.org/instance": "a"}})"), kRefused},
       {"/services", json(R"({"annotations": {"team": "a b"}})"), kHarmless},
-      {"/tidb/externalService", json(R"({"type": "NodePort"})"), kHarmless},
+      {"/tidb/externalService", json(R"({"type": "NodePort"})"), kRefused},
+      {"/tidb/rootPasswordSecretName", "typo", kRefused},
+      {"/tidb/rootPasswordSecretName", "root", kHarmless},
       {"/pd/replicas", 2, kRefused},
       {"/pd/replicas", 9, kRefused},
       {"/pd/config", "force-new-cluster = true", kRefused},
@@ -321,6 +323,9 @@ TEST(RandomSlips, NeverCostAvailability) {
       cluster.Run(static_cast<int>(1 + random.Uniform(40)));
     }
     SCOPED_TRACE(story);
+    World left_alone = cluster.world;
+    EXPECT_TRUE(left_alone.Settle()) << left_alone.Log();
+    EXPECT_THAT(left_alone.complaints(), testing::IsEmpty()) << left_alone.Log();
     cluster.TakeBack();
   }
 }

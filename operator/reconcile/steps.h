@@ -135,6 +135,8 @@ void DeleteOldJobs(Pass& pass);
 
 // Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
 void RunTidb(Pass& pass);
+// Sets root's password, and only then lets clients in from outside.  REQUIRES: spec.tidb.
+void ManageSqlAccess(Pass& pass);
 // Whether spec.tidb, if there is one, can be carried out.
 absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster);
 

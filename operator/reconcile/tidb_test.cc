@@ -141,5 +141,14 @@ TEST_F(Tidb, EndsWithTheCluster) {
   EXPECT_EQ(world_.Instances("Pod") + world_.Instances("TikvCluster"), "");
 }
 
+TEST(TidbWithAPassword, ClosesItsStatusPortToStrangers) {
+  World world(R"({"version": "1", "tls": {}, "tidb": {"rootPasswordSecretName": "root"}})");
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
+  std::string configs;
+  for (const api::Json* map : world.kube().List("ConfigMap")) configs += map->dump();
+  EXPECT_THAT(configs, testing::ContainsRegex("cluster-verify-cn = [^=]*tidb[^=]*monitor"));
+}
+
 }  // namespace
 }  // namespace tikv_operator::reconcile

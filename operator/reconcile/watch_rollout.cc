@@ -58,7 +58,12 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
     if (old != previous.tikv.end()) group.instance = resized(*old, group).instance;
   }
   if (!out.tidb || !accepted.tidb) out.tidb = accepted.tidb;
-  if (out.tidb) out.tidb->replicas = accepted.tidb->replicas;
+  if (out.tidb) {
+    out.tidb->replicas = accepted.tidb->replicas;
+    // Neither an old password nor a way in that was closed may come back.
+    out.tidb->root_password_secret_name = accepted.tidb->root_password_secret_name;
+    out.tidb->external_service = accepted.tidb->external_service;
+  }
   if (out.tls && accepted.tls) out.tls->clients = accepted.tls->clients;
   return out;
 }

@@ -3,6 +3,7 @@
 #include "lib/base/status.h"
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
+#include "operator/spec/grants.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/settings.h"
 
@@ -25,7 +26,24 @@ constexpr std::pair<const char*, const char*> kTidbDefaults[] = {
     {"graceful-wait-before-shutdown", "5"},
 };
 
+constexpr char kStatusClientsKey[] = "security.cluster-verify-cn";
+
+// Without that key, the status port serves rows to anybody, whatever root's password is.
+bool LacksStatusClients(const api::ClusterSpec& spec) {
+  return spec.tls && spec.tidb && !spec.tidb->root_password_secret_name.empty() &&
+         !ReadSettings(spec.tidb->config).contains(kStatusClientsKey);
+}
+
 }  // namespace
+
+absl::Status CheckTidbStatusPort(const api::TikvCluster& cluster) {
+  if (!LacksStatusClients(cluster.spec) || OperatorIssuesCertificates(cluster))
+    return absl::OkStatus();
+  return tikv::InvalidArgument(
+      "TiDB's status port would serve rows without root's password: set {} in spec.tidb.config to "
+      "the common names of the cluster's certificate and of Prometheus",
+      kStatusClientsKey);
+}
 
 api::Json TidbService(const api::TikvCluster& cluster) {
   return ServiceObject(cluster, TidbGroupName(cluster), GroupLabels(cluster, kTidb, ""),
@@ -61,6 +79,10 @@ absl::StatusOr<api::Json> TidbConfigMap(const api::TikvCluster& cluster) {
     additions.emplace_back("security.cluster-ssl-ca", TlsFile("ca.crt"));
     additions.emplace_back("security.cluster-ssl-cert", TlsFile("tls.crt"));
     additions.emplace_back("security.cluster-ssl-key", TlsFile("tls.key"));
+  }
+  if (LacksStatusClients(cluster.spec) && OperatorIssuesCertificates(cluster)) {
+    const api::Json names = {kTidbCommonName, kMemberCommonName, kMonitorCommonName, "client"};
+    additions.emplace_back(kStatusClientsKey, names.dump());
   }
   ASSIGN_OR_RETURN(const std::string text, tikv::config::EditToml(config, additions));
   return ConfigMapWith(cluster, kTidb, group, text);

@@ -122,7 +122,7 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   # The progress of backups, restores and recoveries.
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-  # The secrets that clusters name, and the certificates that the operator issues.
+  # The secrets that clusters name, the certificates that the operator issues, and its copy of TiDB's password.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   # Whether those that pods name exist.
   - {apiGroups: [""], resources: [serviceaccounts], verbs: [get]}
@@ -161,7 +161,7 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   # The progress of backups, restores and recoveries.
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-  # The secrets that clusters name, and the certificates that the operator issues.
+  # The secrets that clusters name, the certificates that the operator issues, and its copy of TiDB's password.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   # Whether those that pods name exist.
   - {apiGroups: [""], resources: [serviceaccounts], verbs: [get]}

@@ -10,10 +10,7 @@ set(marked
 set(patch ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/patch.py)
 file(GLOB mutants CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/*.mutants)
 
-add_library(e2e_sim_marks INTERFACE)
-# First, or a template of the standard library that RocksDB needs could be taken from such an archive.
-target_link_options(e2e_sim_marks INTERFACE -lstdc++)
-foreach(library IN LISTS marked)
+function(tikv_marked_copy library)
   get_target_property(sources ${library} SOURCES)
   get_target_property(folder ${library} SOURCE_DIR)
   file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
@@ -30,6 +27,15 @@ foreach(library IN LISTS marked)
   target_compile_options(${library}_marked PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-thread-safety>)
   target_link_libraries(${library}_marked PUBLIC ${library} lib_sim proto)
   tikv_optimize(${library}_marked proto TRUE)
+endfunction()
+
+tikv_marked_copy(operator_reconcile)  # For operator-mutants.
+
+add_library(e2e_sim_marks INTERFACE)
+# First, or a template of the standard library that RocksDB needs could be taken from such an archive.
+target_link_options(e2e_sim_marks INTERFACE -lstdc++)
+foreach(library IN LISTS marked)
+  tikv_marked_copy(${library})
   target_sources(e2e_sim_marks INTERFACE $<TARGET_OBJECTS:${library}_marked>)
   target_link_libraries(e2e_sim_marks INTERFACE ${library}_marked)
 endforeach()

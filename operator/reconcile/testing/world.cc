@@ -23,7 +23,7 @@ bool Writes(const Action& action) {
   if (const auto* call = std::get_if<PdCall>(&action))
     return !std::holds_alternative<pdapi::ReserveStop>(call->call);
   return !std::holds_alternative<Event>(action) && !std::holds_alternative<DryRun>(action) &&
-         !std::holds_alternative<Probe>(action);
+         !std::holds_alternative<Probe>(action) && !std::holds_alternative<SetRootPassword>(action);
 }
 
 std::string NameOf(const Json& object) { return object["metadata"]["name"]; }
@@ -219,9 +219,11 @@ Observed World::Look() {
     node.ready = !off_.contains(pod.meta.name);
     out.nodes.push_back(std::move(node));
   }
-  out.pd = pd_.Look(now_, NeedsToSeeRules(out.cluster));
+  if (reaches_pd) out.pd = pd_.Look(now_, NeedsToSeeRules(out.cluster));
   if (!out.pd) out.pd_error = "no quorum";
   out.ca = ca;
+  out.dependencies[{"Secret", "root", "password"}].version = password_version;
+  out.dependencies[{"Secret", "typo", "password"}].problem = "does not exist";
   out.failures = failures_;
   out.configured = configured_;
   return out;
@@ -243,6 +245,8 @@ void World::Carry(const Configure& action) {
 absl::Status World::Carry(const Action& action) {
   const auto unless = [](bool done) { return done ? absl::OkStatus() : tikv::Aborted("refused"); };
   if (const auto* a = std::get_if<Configure>(&action)) Carry(*a);
+  if (const auto* a = std::get_if<SetRootPassword>(&action))
+    configured_.push_back({SetRootPassword::kWho, a->version, password_refusal});
   if (const auto* a = std::get_if<Apply>(&action)) return kube_.Do(*a);
   if (const auto* a = std::get_if<DryRun>(&action)) return kube_.Do(*a);
   if (const auto* a = std::get_if<Patch>(&action)) return kube_.Do(*a);
@@ -487,6 +491,27 @@ void World::Skip(absl::Duration time) {
 }
 
 bool World::Settle() {
+  if (!ComeToRest()) return false;
+  // Time alone has to end a wait that nobody is told of.
+  World later = *this;
+  for (int hours = 0; hours < 8 && later.WaitsInSilence(); ++hours) {
+    later.Skip(absl::Hours(1));
+    later.ComeToRest();
+  }
+  if (later.WaitsInSilence())
+    Complain("it is neither Ready nor Blocked: " + later.Message("Ready"));
+  return true;
+}
+
+bool World::WaitsInSilence() {
+  const Json* cluster = Find("TikvCluster", "basic");
+  if (cluster == nullptr || (*cluster)["spec"].value("paused", false)) return false;
+  const std::string ready = Condition("Ready");
+  return ready.starts_with("False") && !ready.ends_with("Stopped") &&
+         !ready.ends_with("AwaitWindow") && Condition("Blocked").starts_with("False");
+}
+
+bool World::ComeToRest() {
   int quiet = 0;
   for (int i = 0; i < kMostPasses && quiet < kQuietPasses; ++i) {
     quiet = Pass() ? 0 : quiet + 1;

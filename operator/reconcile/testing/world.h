@@ -31,6 +31,7 @@ class World {
   void CrashAlways() { crash_always_ = true; }
 
   // Passes and time go on until nothing changes any more.  False when that does not come about.
+  // It complains if the cluster would then stay neither Ready nor Blocked.
   bool Settle();
   // Some passes, whatever they lead to.
   void Run(int passes);
@@ -88,7 +89,10 @@ class World {
   // What the operator sees now.
   Observed Look();
 
-  std::string ca;              // As in Observed.
+  std::string ca;                      // As in Observed.
+  std::string password_version = "1";  // Of the secret "root", the only one with a password.
+  std::string password_refusal;        // What TiDB answers.
+  bool reaches_pd = true;              // The operator does.
   bool shows_volumes = false;  // The operator can read that the scheduler's volumes are local.
 
   int actions() const { return actions_; }
@@ -98,6 +102,8 @@ class World {
  private:
   // True when something was changed.
   bool Pass();
+  bool ComeToRest();
+  bool WaitsInSilence();
   absl::Status Carry(const Action& action);
   void Carry(const Configure& action);
   std::string DiskOf(const std::string& instance);

@@ -479,8 +479,9 @@ spec:
                   properties:
                     replicas: {type: integer, format: int64, minimum: 0, maximum: 100, default: 2, description: Number of TiDB servers.}
                     image: {type: string, minLength: 1, maxLength: 512, default: 'pingcap/tidb:v8.5.3', description: 'Image with its tag, whose entrypoint is tidb-server.'}
+                    rootPasswordSecretName: {type: string, minLength: 1, maxLength: 253, description: Secret whose entry "password" the operator makes the password of root.}
                     externalService:
-                      description: Adds the service <cluster>-tidb-external for SQL clients outside Kubernetes.
+                      description: Adds the service <cluster>-tidb-external for SQL clients outside Kubernetes. It needs rootPasswordSecretName.
                       type: object
                       x-kubernetes-validations:
                         - {rule: self.type == 'LoadBalancer' || !has(self.sourceRanges), message: sourceRanges applies only to load balancers}
@@ -522,6 +523,7 @@ spec:
                     total: {type: integer, format: int64, description: Desired number of instances.}
                     shown: {type: string, description: 'Ready and desired counts, for display.'}
                 tidbAddress: {type: string, description: Address for SQL clients.}
+                rootPasswordVersion: {type: string, description: Version of the secret whose password TiDB has accepted for root.}
                 masterKeys: {type: array, items: {type: string}, description: Fingerprints of the master keys that the volumes need.}
                 guardedSecrets: {type: array, items: {type: string}, description: Secrets that the operator's chart keeps from being deleted.}
                 fieldsRecorded: {type: boolean, description: Tells the operator that no older CRD has erased fields since it last looked.}
@@ -570,6 +572,7 @@ spec:
                     name: {type: string, description: Name of the step.}
                     target: {type: string, description: Object that the step acts on.}
                     waitingFor: {type: string, description: What the step is waiting for.}
+                    waitingSince: {type: string, format: date-time, description: When waitingFor last changed.}
                     since: {type: string, format: date-time, description: When the step started.}
                     deadline: {type: string, format: date-time, description: When the operator stops waiting and proceeds anyway.}
                 observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status reflects.}
