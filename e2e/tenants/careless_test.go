@@ -74,8 +74,11 @@ func (m team) commit(start, at uint64, key string) *kvrpcpb.KeyError {
 }
 
 // locks counts them without resolving any.
-func (m team) locks() int {
-	reply, err := m.store.KvScanLock(guard(m.t), &kvrpcpb.ScanLockRequest{Context: m.region, MaxVersion: m.now()})
+func (m team) locks() int { return m.locksIn("", "") }
+
+func (m team) locksIn(start, end string) int {
+	reply, err := m.store.KvScanLock(guard(m.t), &kvrpcpb.ScanLockRequest{Context: m.region, MaxVersion: m.now(),
+		StartKey: []byte(start), EndKey: []byte(end)})
 	require.NoError(m.t, err)
 	require.Nil(m.t, reply.RegionError)
 	return len(reply.Locks)
@@ -270,6 +273,24 @@ func TestALeakOfLocksCostsOnlyItsOwnTransactions(t *testing.T) {
 	n.awaitLog(writer)
 	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locks() == 2*(allowed-1) })
 	require.Nil(t, n.shop.commit(start, n.shop.now(), "b/job"))
+}
+
+// These are more locks than a store tracks one by one, and each sweep has to pass all of them.
+func TestALeakOfMidsizeTransactionsDoesNotStopTheLog(t *testing.T) {
+	const allowed = 1024
+	n := startNeighbors(t)
+	n.does("txn put b/k first")
+	writer := n.startsLog()
+	for i := range allowed + 500 {
+		var keys []string
+		for j := range 150 {
+			keys = append(keys, fmt.Sprintf("a/leaked-by-a-batch-job/%d/%d", i, j))
+		}
+		require.Empty(t, n.careless.prewrite(n.careless.now(), time.Hour, append(keys, fmt.Sprint("a/z/", i))))
+	}
+	n.awaitLog(writer)
+	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locksIn("a/z/", "a/z0") == allowed })
+	n.awaitLog(writer)
 }
 
 // client-go counts a pipelined transaction's TTL of 20 s from its start, however late it first flushes.

@@ -50,13 +50,16 @@ std::optional<LockRecord> MvccReader::Lock(const TxnKey& key) {
 }
 
 std::optional<LockRecord> MvccReader::StoredLock(const TxnKey& key) {
-  engine::PinnedValue bytes;
-  if (!Get(engine::Cf::kLock, key.encoded, &bytes)) return std::nullopt;
-  std::optional<LockRecord> lock = Decode<LockRecord>(key, bytes.view());
+  const bool at_cursor = locks_ != nullptr && !failed() && locks_->Valid() &&
+                         StripDataPrefix(locks_->key()) == key.encoded;
+  engine::PinnedValue pinned;
+  if (!at_cursor && !Get(engine::Cf::kLock, key.encoded, &pinned)) return std::nullopt;
+  const std::string_view bytes = at_cursor ? locks_->value() : pinned.view();
+  std::optional<LockRecord> lock = Decode<LockRecord>(key, bytes);
   if (lock && lock->async_commit) Spend(lock->secondaries.size() * sizeof(std::string));
   if (lock && lock->type == RecordType::kShared) {
     Spend(lock->holders.size() * sizeof(LockRecord));
-    shared_lock_bytes_ += bytes.view().size();
+    shared_lock_bytes_ += bytes.size();
   }
   return lock;
 }
@@ -139,15 +142,16 @@ std::optional<WriteRecord> MvccReader::WriteAt(const TxnKey& key, uint64_t commi
 
 TxnHistory MvccReader::History(const TxnKey& key, uint64_t start_ts) {
   TxnHistory history;
-  WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
-    if (!history.newest) history.newest = version;
+  WalkVersions(key, kMaxTimestamp, [&](Version& version) {
     if (version.commit_ts == start_ts) {
       history.rolled_back = version.type == RecordType::kRollback || version.overlapped_rollback;
     } else if (version.start_ts == start_ts) {
       history.commit_ts = version.commit_ts;
       history.secondary = version.secondary;
     }
-    return version.commit_ts > start_ts && !history.ended();
+    const bool more = version.commit_ts > start_ts && !history.ended();
+    if (!history.newest) history.newest = std::move(version);
+    return more;
   });
   return history;
 }
@@ -209,10 +213,15 @@ KeyCursor::KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse)
       suffix_bytes_(cf == engine::Cf::kLock ? 0 : kTimestampBytes),
       reverse_(reverse),
       it_(reader->NewIterator(cf)) {
+  if (cf == engine::Cf::kLock) reader_->locks_ = it_.get();
   reverse_ ? it_->SeekToLast() : it_->SeekToFirst();
   Settle();
   if (cf == engine::Cf::kLock && !reverse) in_memory_ = reader->memory_locks_;
   SkipInvalid();
+}
+
+KeyCursor::~KeyCursor() {
+  if (reader_->locks_ == it_.get()) reader_->locks_ = nullptr;
 }
 
 const TxnKey* KeyCursor::key() const {

@@ -107,6 +107,7 @@ class MvccReader {
   const std::span<const MemoryLock> memory_locks_;
   std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
   std::string seek_key_;                        // Reused.
+  const engine::Iterator* locks_ = nullptr;     // Of the newest open KeyCursor over locks.
   size_t visits_ = 0;
   size_t given_bytes_ = 0;
   size_t shared_lock_bytes_ = 0;
@@ -115,10 +116,11 @@ class MvccReader {
 
 // The keys in the reader's span that have a lock (family lock) or versions (family write), each
 // once.  Passes over what raw clients have put there.  A forward cursor includes the locks in
-// memory.
+// memory.  The reader takes the current key's lock from the cursor, without a lookup.
 class KeyCursor {
  public:
   KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse = false);
+  ~KeyCursor();
 
   const TxnKey* key() const;  // Null at the end.
   void Next();                // REQUIRES: not at the end.
