@@ -76,6 +76,7 @@ func (e *env) moreCPU(ctx context.Context, name string, clients [2]*txnTables, s
 		more = append(more, 100*(cpu[1]/cpu[0]-1))
 	}
 	margin := min(.5, 1/math.Sqrt(float64(rounds)))
-	e.notes = append(e.notes, fmt.Sprintf("%s: %+.1f to %+.1f %% at 95 %% confidence", name, quantileOf(more, .5-margin), quantileOf(more, .5+margin)))
+	e.notes = append(e.notes, fmt.Sprintf("%s: %+.1f %% (%+.1f to %+.1f at 95 %% confidence)",
+		name, quantileOf(more, .5), quantileOf(more, .5-margin), quantileOf(more, .5+margin)))
 	return quantileOf(more, .5), nil
 }

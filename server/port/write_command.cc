@@ -50,7 +50,9 @@ std::optional<WriteOperation> WriteOperation::Take(std::string_view* encoded) {
 void WriteCommand::Put(engine::Cf cf, std::string_view key, std::string_view value) {
   constexpr size_t kHead = 16;  // Kind, prefix and lengths, at most.
   has_puts_ = true;
-  encoded_.reserve(encoded_.size() + kHead + key.size() + value.size());
+  // A commit goes on to delete the key's lock.
+  const size_t keys = cf == engine::Cf::kWrite ? 2 : 1;
+  encoded_.reserve(encoded_.size() + kHead + keys * key.size() + value.size());
   AppendKind(&encoded_, kPut, cf);
   AppendDataKey(&encoded_, key);
   PutLengthPrefixed(&encoded_, value);

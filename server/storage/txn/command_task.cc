@@ -193,8 +193,8 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
     const Timed timed = plan_.picks_commit_ts ? Timed::kByStore : Timed::kByClient;
     if (!hold_) hold_.emplace(&storage_->barrier_, header_.region, keys_, *plan_.own_ts, timed);
   }
-  const KeySpan span = Span();
-  MvccReader reader(&view, span, deps_.reads, turn, memory_locks_);
+  MvccReader reader(&view, Span(), deps_.reads, turn, memory_locks_);
+  const KeySpan& span = reader.span();
   MvccWriter writer(&reader, &storage_->pushed(), storage_->settings_.max_write_bytes);
   Scope scope{.reader = reader,
               .writer = writer,
@@ -221,7 +221,7 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   return outcome;
 }
 
-void CommandTask::OnRun(Outcome outcome) {
+void CommandTask::OnRun(Outcome&& outcome) {
   if (outcome.error) return Fail(std::move(outcome.error));
   if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
   if (outcome.unguarded) return ReadAgain(*std::move(outcome.unguarded));
@@ -231,36 +231,36 @@ void CommandTask::OnRun(Outcome outcome) {
     header_.for_write = on_caller_ = false;
     return Read();
   }
-  if (!outcome.refusal) return Write(std::move(outcome.changes));
+  if (!outcome.refusal) {
+    if (plan_.access == Access::kRead && outcome.changes.command.empty()) return Proceed();
+    changes_ = std::move(outcome.changes);
+    return Write();
+  }
   if (plan_.wait && outcome.refusal->has_locked()) return WaitForLock(*std::move(outcome.refusal));
   Release();
   storage_->metrics_.OnRefused(*outcome.refusal);
   command_->Refuse(*std::move(outcome.refusal));
 }
 
-void CommandTask::Write(MvccChanges changes) {
-  if (KeepInMemory(changes)) return Proceed();
-  if (changes.command.empty()) return OnApplied(std::move(changes));
-  if (changes.has_long_values && MeetsRangeDeletion()) {
+void CommandTask::Write() {
+  if (KeepInMemory(changes_)) return Proceed();
+  if (changes_.command.empty()) return OnApplied();
+  if (changes_.has_long_values && MeetsRangeDeletion()) {
     on_caller_ = false;
     deps_.strand->PostAfter(std::chrono::milliseconds(1),
-                            [self = shared_from_this(), changes = std::move(changes)]() mutable {
-                              self->Write(std::move(changes));
-                            });
+                            [self = shared_from_this()] { self->Write(); });
     return;
   }
-  WriteCommand command = std::move(changes.command);
-  const size_t bytes = command.byte_size();
+  const size_t bytes = changes_.command.byte_size();
   storage_->writing_bytes_ += bytes;
-  changes_ = std::move(changes);
   auto written = [this, self = shared_from_this(), bytes](WriteResult result) mutable {
     storage_->writing_bytes_ -= bytes;
     if (header_.trace != nullptr) header_.trace->write = result.stages;
     if (plan_.decides) result.error.MarkUndetermined();
     if (result.error) return Fail(std::move(result.error));
-    OnApplied(std::move(changes_));
+    OnApplied();
   };
-  deps_.engine->AsyncWrite(header_, std::move(command), std::move(written));
+  deps_.engine->AsyncWrite(header_, std::move(changes_.command), std::move(written));
 }
 
 // It stays inside the gate while it waits, so that new deletions go key by key.
@@ -283,10 +283,10 @@ bool CommandTask::KeepInMemory(const MvccChanges& changes) {
   return true;
 }
 
-void CommandTask::OnApplied(MvccChanges changes) {
-  storage_->memory_locks_.Remove(header_.region, changes.left_memory);
-  if (changes.deleted) storage_->memory_locks_.Remove(header_.region, *changes.deleted);
-  storage_->waits_.OnReleased(std::move(changes.released), storage_->settings_.wake_up_delay);
+void CommandTask::OnApplied() {
+  storage_->memory_locks_.Remove(header_.region, changes_.left_memory);
+  if (changes_.deleted) storage_->memory_locks_.Remove(header_.region, *changes_.deleted);
+  storage_->waits_.OnReleased(std::move(changes_.released), storage_->settings_.wake_up_delay);
   Proceed();
 }
 

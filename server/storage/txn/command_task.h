@@ -58,11 +58,11 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void DescribeTime(Scope* scope) const;
   bool IsGuarded(const RegionView& view) const;
   void CheckSafePoint(const KeySpan& span, Outcome* outcome) const;
-  void OnRun(Outcome outcome);
-  void Write(MvccChanges changes);
+  void OnRun(Outcome&& outcome);
+  void Write();
   bool MeetsRangeDeletion();
   bool KeepInMemory(const MvccChanges& changes);
-  void OnApplied(MvccChanges changes);
+  void OnApplied();
   void Proceed();
 
   void AskPd();
@@ -94,7 +94,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
   bool surveying_ = false;                 // See Sweep::survey.
   std::optional<Unfinished> unfinished_;
-  MvccChanges changes_;  // While they are being replicated.
+  MvccChanges changes_;  // What Write replicates.
   std::optional<MonotonicTime> wait_until_;
   int syncs_ = 0;
   Asked asked_ = Asked::kNo;

@@ -43,8 +43,14 @@ Refusal CheckShape(const PrewriteRequest& request) {
     return invalid("a for_update_ts constraint refers to a mutation that does not exist");
   }
   absl::flat_hash_set<std::string_view> seen;
+  // Clients sort their keys, which then need no set.
+  const bool ascending = std::adjacent_find(request.mutations().begin(), request.mutations().end(),
+                                            [](const auto& a, const auto& b) {
+                                              return a.key() >= b.key();
+                                            }) == request.mutations().end();
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
-    if (!seen.insert(mutation.key()).second) return invalid("a key is prewritten twice");
+    if (!ascending && !seen.insert(mutation.key()).second)
+      return invalid("a key is prewritten twice");
     if (mutation.op() == kvrpcpb::SharedLock && mutation.key() == request.primary_lock()) {
       return invalid("the primary key cannot be locked in share mode");
     }
@@ -213,7 +219,8 @@ class Prewriter {
     const auto conflict = [&](Reason::Reason reason, const Version& other) {
       return WriteConflict(reason, target.key, start_ts_, request_.primary_lock(), other);
     };
-    const Version newest = target.history.newest.value_or(Version());
+    const Version none;
+    const Version& newest = target.history.newest ? *target.history.newest : none;
     // A lock that has expired is as good as kept when nobody has used the chance.
     if (target.action == PrewriteRequest::DO_PESSIMISTIC_CHECK && newest.commit_ts >= start_ts_) {
       return LockLost(target);
