@@ -61,8 +61,10 @@ class StoreCallTask final : public RegionTask {
     call_.build(*target.region, &request);
     region.set_is_retry_request(in_doubt_);
     timeout += std::chrono::ceil<std::chrono::milliseconds>(call_.extra_time);
-    // Lets the store stop a long command once nobody waits for it.
-    if (call_.extra_time > Duration(0)) region.set_max_execution_duration_ms(timeout.count());
+    // Lets the store drop work that nobody waits for any longer: long commands, and status checks,
+    // which all readers of a transaction's keys send to one primary.
+    if (call_.extra_time > Duration(0) || request.has_checktxnstatus())
+      region.set_max_execution_duration_ms(timeout.count());
     ContextOf(&request)->MergeFrom(region);
     const int command = request.cmd_case();  // A response has the field number of its request.
     driver_->stores->Batched(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "client/driver/refusal.h"
 #include "client/txn/context.h"
@@ -293,13 +294,13 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
 
   // A failure is left to the span's next turn.
   void ResolveLocks() {
-    constexpr int kConcurrency = 8;
-    while (error_.ok() && !stalled_.empty() && resolving_ < kConcurrency) {
+    constexpr size_t kConcurrency = 8;
+    while (error_.ok() && !stalled_.empty() && resolving_.size() < kConcurrency) {
       Span span = std::move(stalled_.back());
       stalled_.pop_back();
       // An outage stalls all spans, and looking for their locks after it would wake every region.
       if (span.resolved_ts < feed_->resolved_ts()) continue;
-      ++resolving_;
+      if (!resolving_.insert(span.range.start).second) continue;
       context_.cluster->Timestamp(guard_([this, span = std::move(span)](const auto& now) {
         // Younger locks too, or each transaction of a dead client would stall the span anew.
         const auto patience_ms =
@@ -308,8 +309,8 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
         const uint64_t max_ts = std::max(span.resolved_ts + age, now.value_or(0)) - age;
         context_.cluster->ResolveLocks(
             {context_.codec->User(span.range.start), context_.codec->User(span.range.end)}, max_ts,
-            guard_([this](const absl::Status&) {
-              --resolving_;
+            guard_([this, start = span.range.start](const absl::Status&) {
+              resolving_.erase(start);
               context_.strand->Post(guard_([this] { ResolveLocks(); }));
             }));
       }));
@@ -359,7 +360,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
   uint64_t logged_ts_ = 0;  // The resolved timestamp for which the log was last read.
 
   std::vector<Span> stalled_;
-  int resolving_ = 0;
+  std::set<std::string> resolving_;  // The starts of those whose locks are being resolved.
   CallbackGuard guard_;
 };
 

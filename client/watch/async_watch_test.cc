@@ -264,6 +264,17 @@ TEST_F(AsyncWatchTest, ResolvesLocksOfAStalledSpanAndLeavesASilentStore) {
   EXPECT_EQ(Requests(), "1[,m)@14 2[m,)@10");
 }
 
+TEST_F(AsyncWatchTest, ResolvesTheLocksOfASpanOnceAtATime) {
+  StartLive();
+  resolving_hangs_ = true;
+  for (int ts = 11; ts <= 40; ++ts) {
+    Resolve("1", ts);
+    Resolve("2", 10);
+    scheduler_.RunFor(1s);
+  }
+  EXPECT_EQ(resolving_.size(), 1);
+}
+
 TEST_F(AsyncWatchTest, StopsLookingForLocksOnceThePositionMovesAgain) {
   std::string all = "1, 2";
   for (int id = 3; id <= 20; ++id) {

@@ -58,8 +58,6 @@ class LockPatrol::Term : public std::enable_shared_from_this<Term> {
   static constexpr int kMaxRemovals = 16;
   // Among many locks each sweep is costly, so removals queue up and share a few.
   static constexpr int kMaxRemovalsInACrowd = 2;
-  // A sweep that is repeated has to pass the locks of all others again.
-  static constexpr std::chrono::seconds kSweepTimeoutInACrowd{300};
 
   std::optional<uint64_t> NowTs() const {
     if (!patrol_.cluster_->bootstrapped() || !host_.tso->IsServing()) return std::nullopt;
@@ -189,9 +187,7 @@ void LockPatrol::Term::StartRemovals() {
         self->StartRemovals();
       });
     };
-    RegionCaller caller = RegionCaller::Of(patrol_.cluster_, patrol_.channels_);
-    if (crowded) caller.timeout = kSweepTimeoutInACrowd;
-    RemoveLocks(std::move(caller), std::move(batch), done);
+    RemoveLocks(RegionCaller::Of(patrol_.cluster_, patrol_.channels_), std::move(batch), done);
   }
 }
 
