@@ -99,12 +99,24 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
       read_bytes_ += next_.size();
       // gzip, where it is configured, does better on the plain bytes.
       const bool gzip = owner_->compressor_ != nullptr && owner_->compressor_->Covers(store());
-      if (owner_->compress_ && !gzip) CompressChunk(&next_);
+      if (owner_->compress_ && !gzip) Compress();
       raft_serverpb::SnapshotChunk chunk;
       chunk.set_data(std::move(next_));
       next_.clear();
       if (!Send(chunk)) return;  // OnClosed says why.
     }
+  }
+
+  // Data that does not compress is tried again only now and then.
+  void Compress() {
+    constexpr int kChunksSkipped = 7;
+    if (chunks_to_skip_ > 0) {
+      --chunks_to_skip_;
+      return;
+    }
+    const size_t plain_bytes = next_.size();
+    CompressChunk(&next_);
+    if (next_.size() == plain_bytes && plain_bytes >= (32 << 10)) chunks_to_skip_ = kChunksSkipped;
   }
 
   void PumpAfter(Duration wait) {
@@ -150,6 +162,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   std::shared_ptr<rpc::OutgoingStream> stream_;
   std::string next_;  // Read, not yet sent.
   uint64_t read_bytes_ = 0, sent_bytes_ = 0;
+  int chunks_to_skip_ = 0;
   TimerId watch_ = TimerId::kNone;
   bool accepted_ = false;
   bool pausing_ = false;
