@@ -289,7 +289,11 @@ func TestALeakOfMidsizeTransactionsDoesNotStopTheLog(t *testing.T) {
 		require.Empty(t, n.careless.prewrite(n.careless.now(), time.Hour, append(keys, fmt.Sprint("a/z/", i))))
 	}
 	n.awaitLog(writer)
-	cluster.Await(t, "PD to end the surplus", func() bool { return n.careless.locksIn("a/z/", "a/z0") == allowed })
+	open := func() int { return n.careless.locksIn("a/z/", "a/z0") }
+	for left := open(); left > allowed; left = open() {
+		cluster.Await(t, "PD to end more of the surplus", func() bool { return open() < left })
+	}
+	require.Equal(t, allowed, open())
 	n.awaitLog(writer)
 }
 
