@@ -282,7 +282,9 @@ void ShardRunner::DeleteData(std::string start, std::string end, Task done) {
         metrics_.ranges_to_clean.Add(-1);
         metrics_.cleaned_ranges.Add();
         if (status.ok()) return Post(std::move(done));
-        if (!absl::IsResourceExhausted(status)) return services_.Fatal(Annotate(status, "engine"));
+        // An engine that has turned read-only may stay so, and no other write need come to show it.
+        if (!absl::IsResourceExhausted(status) || !options_.engine->background_error().ok())
+          return services_.Fatal(Annotate(status, "engine"));
         // Room may come back.  The range stays blocked meanwhile, so nothing new is there then.
         LOG_WARN(options_.logger,
                  "not enough disk space to delete the data of a removed region, trying again",
