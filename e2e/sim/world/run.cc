@@ -346,8 +346,36 @@ class Run {
     return regions * static_cast<uint64_t>(span / plan_.options.gc_interval + 1);
   }
 
-  // PD's members may be busier than stores, for a leader persists its promises again and again.
+  // The last of PD's operators that has ended.
+  std::string LatestOperator() {
+    pd::Cluster* const leader = cluster_.pd();
+    if (leader == nullptr) return "";
+    return leader->Read([](const pd::ClusterState& state) {
+      const auto& ended = state.operators.records();
+      return ended.empty() ? ""
+                           : fmt::format("{} at {}", ended.back().Text(), ended.back().finished_ms);
+    });
+  }
+
+  // Balancing may go on after all is repaired, but it must end.
   void CheckIdle() {
+    const MonotonicTime deadline = cluster_.scheduler().Now() + Allow(kRepair);
+    while (report_.ok()) {
+      const std::string before = LatestOperator();
+      const std::string excess = MeasureIdleTasks();
+      const std::string after = LatestOperator();
+      if (after == before) {
+        if (!excess.empty()) Violate("I45", excess);
+        return;
+      }
+      if (cluster_.scheduler().Now() > deadline)
+        Violate("I45", "PD does not come to rest: " + after);
+    }
+  }
+
+  // Lets some seconds pass, and says so if they were too busy.  PD's members may be busier than
+  // stores, for a leader persists its promises again and again.
+  std::string MeasureIdleTasks() {
     constexpr uint64_t kSeconds = 10;
     const auto ticks = static_cast<uint64_t>(seconds(kSeconds) / plan_.options.tick);
     const Duration interval = cluster_.stores().front()->node.options().resolved_ts_interval;
@@ -372,10 +400,10 @@ class Run {
       most = std::max(most, cluster_.stores()[i]->machine.steps() - before[i]);
     }
     idle_tasks_ = most / kSeconds;
-    if (most <= allowed && average <= allowed_average) return;
-    Violate("I45", fmt::format("at rest a store runs {} tasks in {} s, servers {} on average; {} "
-                               "and {} are allowed",
-                               most, kSeconds, average, allowed, allowed_average));
+    if (most <= allowed && average <= allowed_average) return "";
+    return fmt::format(
+        "at rest a store runs {} tasks in {} s, servers {} on average; {} and {} are allowed", most,
+        kSeconds, average, allowed, allowed_average);
   }
 
   void Pass(Duration d) {
