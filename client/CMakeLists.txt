@@ -4,7 +4,7 @@ tikv_library(NAME client PCH proto
           driver/replica_selector.cc txn/stale_timestamps.cc
           txn/async_snapshot.cc txn/async_txn.cc txn/batches.cc txn/commit.cc txn/errors.cc txn/inspect.cc txn/lock_cleanup.cc
           txn/lock_resolver.cc txn/pessimistic_lock.cc txn/prewrite.cc txn/runtime.cc txn/store_call.cc
-          txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc txn/gc_hold.cc
+          txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc txn/gc_hold.cc txn/resolve_range.cc
           watch/async_watch.cc watch/change_log.cc watch/driver_cluster.cc watch/event_queue.cc watch/row_buffer.cc
           watch/snapshot_pager.cc watch/span_map.cc watch/subscriptions.cc watch/watcher.cc
   DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol)

@@ -62,6 +62,7 @@ class ReadErrors {
     status_.Update(StatusOf(error, codec));
   }
   bool none() const { return locks_.empty() && status_.ok(); }
+  const kvrpcpb::LockInfo* first_lock() const { return locks_.empty() ? nullptr : locks_.data(); }
 
   // `divisible`: the request could ask for less.
   void Handle(const SnapshotState& state, bool divisible, NextStepCallback next) && {
@@ -226,6 +227,10 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       reverse_ ? left_.end = *last : left_.start = *last + '\0';
     }
     if (errors.none()) return Send();
+    if (const kvrpcpb::LockInfo* lock = errors.first_lock()) {
+      locked_key_ = codec.User(lock->key());
+      lock_owner_ = lock->lock_version();
+    }
     std::move(errors).Handle(state_, asked_ > 1,
                              [self = shared_from_this()](const absl::StatusOr<NextStep>& next) {
                                self->Continue(next);
@@ -237,9 +242,10 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
     if (*next == NextStep::kHalve) {
       page_ = asked_ / 2;
     } else if (context_->driver->clock->Now() >= give_up_) {
-      return std::move(done_)(MakeError(
-          TxnError::kLockWaitTimeout,
-          "lock wait timeout: another transaction keeps a key of the scanned range locked"));
+      return std::move(done_)(
+          MakeError(TxnError::kLockWaitTimeout,
+                    fmt::format("lock wait timeout: transaction {} keeps key {} locked",
+                                lock_owner_, Quoted(locked_key_))));
     }
     met_lock_ |= *next != NextStep::kHalve;
     if (*next != NextStep::kWait) return Send();
@@ -270,7 +276,9 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   size_t asked_ = 0;  // and its limit.
   MonotonicTime give_up_;
   LockBackoff backoff_;
-  bool met_lock_ = false;  // Since the last progress.
+  bool met_lock_ = false;   // Since the last progress.
+  std::string locked_key_;  // Of the lock that was met last.
+  uint64_t lock_owner_ = 0;
 };
 
 }  // namespace

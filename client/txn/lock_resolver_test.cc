@@ -1,4 +1,6 @@
 // What reads and writes do about other transactions' locks.
+#include "client/txn/errors.h"
+#include "client/txn/resolve_range.h"
 #include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
@@ -164,6 +166,33 @@ TEST_F(ResolverTest, AScanEndsWhenItHasEnoughBytes) {
       [&](auto done) { AsyncSnapshot(&context_, NewTimestamp()).Scan({}, 13, done, 4); });
   EXPECT_THAT(*pairs, ElementsAre(KeyValue("a", "1234")));
   EXPECT_EQ(log_.back(), "scan ..m");
+}
+
+TEST_F(ResolverTest, AScanThatTimesOutNamesTheLock) {
+  Always("scan a..c", Reply(fmt::format("Scan {{error {{{}}}}}", OtherLock())));
+  Always("status p", Reply("CheckTxnStatus {lock_ttl: 999000 lock_info {use_async_commit: true}}"));
+  const auto pairs = Wait<absl::StatusOr<std::vector<KeyValue>>>([&](auto done) {
+    AsyncSnapshot(&context_, NewTimestamp()).Scan({.start = "a", .end = "c"}, 10, done);
+  });
+  EXPECT_EQ(ErrorOf(pairs.status()), TxnError::kLockWaitTimeout);
+  EXPECT_THAT(Message(pairs.status()),
+              testing::HasSubstr(fmt::format("transaction {} keeps key {}", other_, Quoted("a"))));
+}
+
+TEST_F(ResolverTest, ARangeIsResolvedOneTransactionAtATimeAndPastAFailure) {
+  const uint64_t later = NewTimestamp();
+  Once("scan-locks a",
+       Reply(fmt::format("ScanLock {{locks {{key: 'a' primary_lock: 'q' lock_version: {}}} "
+                         "locks {{key: 'b' primary_lock: 'p' lock_version: {}}}}}",
+                         later, other_)));
+  Always("status p", Lost());
+  Once("status q", Reply(fmt::format("CheckTxnStatus {{commit_version: {}}}", later + 1)));
+  EXPECT_FALSE(
+      Wait<absl::Status>([&](auto done) { ResolveRange(&context_, "a", "c", later, done); }).ok());
+  Settle();
+  EXPECT_EQ(log_.at(1), "status p");
+  EXPECT_EQ(most_in_flight_, 1u);
+  EXPECT_EQ(ResolvedAt("a"), later + 1);
 }
 
 }  // namespace

@@ -1,10 +1,7 @@
 #include "client/watch/driver_cluster.h"
 
-#include <map>
-
 #include "client/txn/async_snapshot.h"
-#include "client/txn/inspect.h"
-#include "client/txn/lock_resolver.h"
+#include "client/txn/resolve_range.h"
 #include "lib/base/bytes.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/backup.h"
@@ -58,44 +55,6 @@ absl::StatusOr<ChangeLogPage> ParseChangeLog(const absl::StatusOr<std::string>& 
     page.records.push_back({std::move(change), record.mod_revision()});
   }
   return page;
-}
-
-constexpr uint32_t kLockPage = 1024;
-using LocksByStart = std::map<uint64_t, std::vector<kvrpcpb::LockInfo>>;
-
-// One transaction at a time, oldest first.  Every watch of the range does the same, and all at once
-// would crowd out PD's pushes, for which they wait.
-void ResolveInTurn(TxnContext* txn, LocksByStart rest, Callback<absl::Status> done) {
-  if (rest.empty()) return std::move(done)(absl::OkStatus());
-  std::vector<kvrpcpb::LockInfo> locks = std::move(rest.extract(rest.begin()).mapped());
-  const bool worth_a_sweep = locks.size() >= kLockPage / 2;  // Which reads all locks of the region.
-  txn->resolver->Resolve(std::move(locks), {.whole_region = worth_a_sweep, .observer = true},
-                         [txn, rest = std::move(rest), done = std::move(done)](
-                             const absl::StatusOr<Resolution>& resolved) mutable {
-                           if (!resolved.ok()) return std::move(done)(resolved.status());
-                           ResolveInTurn(txn, std::move(rest), std::move(done));
-                         });
-}
-
-// From cluster format 9 on, PD does this too, and also pushes the live transactions.
-void ResolveLocksIn(TxnContext* txn, const WatchRange& range, uint64_t max_ts,
-                    Callback<absl::Status> done) {
-  using Locks = absl::StatusOr<std::vector<kvrpcpb::LockInfo>>;
-  ListLocks(txn, range.start, range.end, max_ts, kLockPage,
-            [txn, end = range.end, max_ts, done = std::move(done)](Locks locks) mutable {
-              if (!locks.ok() || locks->empty()) return std::move(done)(locks.status());
-              const bool more = locks->size() == kLockPage;
-              WatchRange rest{txn->codec->User(locks->back().key()) + '\0', std::move(end)};
-              LocksByStart page;
-              for (kvrpcpb::LockInfo& lock : *locks)
-                page[lock.lock_version()].push_back(std::move(lock));
-              ResolveInTurn(txn, std::move(page),
-                            [txn, more, rest, max_ts,
-                             done = std::move(done)](const absl::Status& status) mutable {
-                              if (!status.ok() || !more) return std::move(done)(status);
-                              ResolveLocksIn(txn, rest, max_ts, std::move(done));
-                            });
-            });
 }
 
 }  // namespace
@@ -171,9 +130,10 @@ void DriverCluster::Scan(const WatchRange& range, uint64_t ts, uint32_t limit, s
                                 enough_bytes);
 }
 
+// From cluster format 9 on, PD does this too, and also pushes the live transactions.
 void DriverCluster::ResolveLocks(const WatchRange& range, uint64_t max_ts,
                                  Callback<absl::Status> done) {
-  ResolveLocksIn(&txn_, range, max_ts, std::move(done));
+  ResolveRange(&txn_, range.start, range.end, max_ts, std::move(done));
 }
 
 }  // namespace tikv::client

@@ -46,6 +46,7 @@ std::string Serve(const StoreRequest& in, StoreResponse* out) {
   if (in.has_batchget()) return WithKeys("get", in.batchget().keys());
   if (in.has_bufferbatchget()) return WithKeys("get-flushed", in.bufferbatchget().keys());
   if (in.has_scan()) return "scan " + in.scan().start_key() + ".." + in.scan().end_key();
+  if (in.has_scanlock()) return "scan-locks " + in.scanlock().start_key();
   if (in.has_flush()) return WithKeys("flush", in.flush().mutations());
   if (in.has_commit()) return WithKeys("commit", in.commit().keys());
   if (in.has_batchrollback()) return WithKeys("rollback", in.batchrollback().keys());
