@@ -9,7 +9,9 @@ namespace {
 // Fewer say little, so rounds are joined.  A store that does not get so many is idle.
 constexpr uint64_t kEnoughRequests = 50;
 constexpr int kMostRounds = 5;
-constexpr double kStep = 0.1, kSmoothing = 0.1;
+constexpr double kGrowth = 1.15, kSmoothing = 0.1;
+// For each round without a snapshot.  Short gaps between snapshots cost little.
+constexpr double kDecay = 0.9;
 
 }  // namespace
 
@@ -31,12 +33,16 @@ void SnapshotThrottle::OnRound(const Totals& totals, bool copying) {
   }
   const double latency = seconds / static_cast<double>(requests);
   if (usual_ == 0) usual_ = latency;
-  const bool slow = copied && IsSlow(latency);
-  // What stays slow at the least share has another cause.
-  if (!copied || latency < usual_ || (slow && share_ == kLeastShare)) {
-    usual_ += kSmoothing * (latency - usual_);
+  if (!copied || latency < usual_) usual_ += kSmoothing * (latency - usual_);
+  if (!copied) {
+    share_ = std::max(kFirstShare, share_ * kDecay);
+  } else if (!IsSlow(latency)) {
+    share_ = std::min(1.0, share_ * kGrowth);
+  } else if (share_ > kLeastShare) {
+    share_ = std::max(kLeastShare, share_ / 2);
+  } else {
+    usual_ *= kGrowth;  // The cause is another.  In steps, so that one stall sets no standard.
   }
-  share_ = slow ? std::max(kLeastShare, share_ / 2) : std::min(1.0, share_ + kStep);
 }
 
 }  // namespace tikv::server

@@ -10,7 +10,9 @@ namespace tikv::server {
 class SnapshotThrottle {
  public:
   // So that a repair ends whatever the load.
-  static constexpr double kLeastShare = 0.125;
+  static constexpr double kLeastShare = 1.0 / 32;
+  // A store that serves requests starts with this, since it has not tried what they can bear.
+  static constexpr double kFirstShare = 1.0 / 8;
 
   // Since the process started.
   struct Totals {

@@ -33,8 +33,6 @@ TEST_F(SnapshotThrottleTest, HarmlessSnapshotsKeepTheirRate) {
   Run(10, false, Fast);
   Run(100, true, Fast);
   EXPECT_EQ(throttle_.share(), 1);
-  Run(5, false, Slow);
-  EXPECT_EQ(throttle_.share(), 1) << "none was under way";
 }
 
 TEST_F(SnapshotThrottleTest, FindsTheRateThatRequestsCanBear) {
@@ -48,7 +46,7 @@ TEST_F(SnapshotThrottleTest, SlownessOfAnotherCauseHoldsNoRepairUp) {
   Run(10, false, Fast);
   Run(4, true, Slow);
   EXPECT_EQ(throttle_.share(), SnapshotThrottle::kLeastShare);
-  Run(30, true, Slow);
+  Run(45, true, Slow);
   EXPECT_EQ(throttle_.share(), 1);
 }
 
@@ -57,6 +55,23 @@ TEST_F(SnapshotThrottleTest, AnIdleStoreCopiesAtFullRate) {
   Run(4, true, Slow);
   Run(5, true, Slow, 1);
   EXPECT_EQ(throttle_.share(), 1);
+}
+
+TEST_F(SnapshotThrottleTest, ABusyStoreStartsSlowly) {
+  Run(30, false, Fast);
+  EXPECT_EQ(throttle_.share(), SnapshotThrottle::kFirstShare);
+  Run(5, false, Slow);
+  EXPECT_EQ(throttle_.share(), SnapshotThrottle::kFirstShare) << "none was under way";
+  Run(15, true, Fast);
+  EXPECT_EQ(throttle_.share(), 1);
+}
+
+TEST_F(SnapshotThrottleTest, OneStallSetsNoStandard) {
+  Run(30, false, Fast);
+  Run(2, true, Slow);
+  Run(1, true, [](double) { return 1000; });
+  Run(3, true, Slow);
+  EXPECT_EQ(throttle_.share(), SnapshotThrottle::kLeastShare);
 }
 
 }  // namespace

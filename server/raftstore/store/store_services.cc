@@ -72,8 +72,11 @@ void StoreServices::SetSnapshotShare(double share) {
 }
 
 void StoreServices::ApplySnapshotLimits() {
-  snapshot_rate_ =
+  // Less would help no request, and the pauses between chunks would look like a stall.
+  constexpr uint64_t kLeastRate = 1 << 20;
+  const auto share =
       static_cast<uint64_t>(std::ceil(snapshot_share_ * static_cast<double>(configured_rate_)));
+  snapshot_rate_ = std::max(share, std::min<uint64_t>(kLeastRate, configured_rate_));
   snapshot_sender.SetLimits(max_sending_, snapshot_rate_);
   snapshot_receiver->SetRate(snapshot_rate_);
 }
