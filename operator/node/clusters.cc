@@ -73,15 +73,17 @@ pdapi::Extras ExtrasFor(const reconcile::Observed& seen) {
 
 }  // namespace
 
-std::string AddressOfPd(const reconcile::Observed& seen) {
-  std::string member;
+std::string AddressOfPd(const reconcile::Observed& seen, size_t failures) {
+  std::vector<std::string> addresses;
+  bool listed = false;  // By the service.
   for (const api::Pod& pod : seen.pods) {
-    if (pod.meta.Label(api::kComponentLabel) != spec::kPd) continue;
-    if (pod.ready) return spec::PdAddress(seen.cluster);
-    if (pod.serves) member = spec::HostOf(seen.cluster, pod.meta.name);
+    if (pod.meta.Label(api::kComponentLabel) != spec::kPd || (!pod.ready && !pod.serves)) continue;
+    listed |= pod.ready;
+    addresses.push_back(
+        fmt::format("{}:{}", spec::HostOf(seen.cluster, pod.meta.name), spec::kPdClientPort));
   }
-  return member.empty() ? spec::PdAddress(seen.cluster)
-                        : fmt::format("{}:{}", member, spec::kPdClientPort);
+  if (listed || addresses.empty()) addresses.push_back(spec::PdAddress(seen.cluster));
+  return addresses.rbegin()[static_cast<ptrdiff_t>(failures % addresses.size())];
 }
 
 Clusters::Memory& Clusters::MemoryOf(const std::string& cluster) {
@@ -98,7 +100,7 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   memory.job_logs.Read(ports_.client, ports_.clock, &seen);
   LookAtSecrets(&memory, &seen);
   LookAtVolumes(&memory, &seen);
-  if (!LookAtPd(cluster, &memory, &seen)) return {};
+  if (!LookAtPd(cluster, &memory, &seen)) return {absl::OkStatus(), std::chrono::milliseconds(500)};
   seen.crds_outdated = memory.crds_outdated;
   seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});
@@ -237,7 +239,7 @@ bool Clusters::LookAtPd(const std::string& cluster, Memory* memory,
     memory->look.reset();  // What it finds would be outdated by the time that it is used.
     return true;
   }
-  memory->pd_address = AddressOfPd(*seen);
+  memory->pd_address = AddressOfPd(*seen, memory->pd_failures);
   const tikv::MonotonicTime now = ports_.clock->Now();
   const pdapi::Extras extras = ExtrasFor(*seen);
   if (now - memory->looked_at >= kPictureLasts || !memory->pd || memory->extras != extras) {
@@ -245,6 +247,16 @@ bool Clusters::LookAtPd(const std::string& cluster, Memory* memory,
     memory->pd.reset();
     std::optional<PdLook::Result> picture = AskPd(cluster, *port, memory);
     if (!picture && memory->pd_error.empty()) return false;
+    if (picture && !picture->ok() && !seen->cluster.status.cluster_id.empty())
+      ++memory->pd_failures;
+    if (picture && picture->ok()) {
+      memory->pd_failing_since.reset();
+    } else if (memory->pd_error.empty() && !seen->cluster.status.cluster_id.empty()) {
+      // Clients ride out an election, or a service that still lists a stopped member.
+      constexpr std::chrono::seconds kGrace{6};  // Longer than one request may hang.
+      if (!memory->pd_failing_since) memory->pd_failing_since = now;
+      if (now < *memory->pd_failing_since + kGrace) return false;
+    }
     memory->looked_at = now;
     if (picture) memory->pd_error = tikv::Message(picture->status());
     if (picture && picture->ok()) memory->pd = **std::move(picture);

@@ -35,7 +35,8 @@ class PdPort {
 
 // Where PD is asked: at its service, which leads to ready pods only; when there are none, though a
 // member serves, at that one.
-std::string AddressOfPd(const reconcile::Observed& seen);
+// After `failures`, the members take turns, since the service lists a dead one for up to a minute.
+std::string AddressOfPd(const reconcile::Observed& seen, size_t failures = 0);
 
 using SecurePds = std::function<std::unique_ptr<PdPort>(const Credentials& credentials)>;
 
@@ -70,6 +71,8 @@ class Clusters {
     std::optional<pdapi::Picture> pd;
     pdapi::Extras extras;  // That it was asked for.
     std::string pd_error;
+    std::optional<tikv::MonotonicTime> pd_failing_since;
+    size_t pd_failures = 0;
     tikv::MonotonicTime looked_at;
     std::vector<reconcile::Failure> failures;  // Of the last pass.
     std::vector<reconcile::Configured> configured;
@@ -94,7 +97,7 @@ class Clusters {
   // The way to the cluster's PD and stores; what the secret lacks when there is none.
   absl::StatusOr<PdPort*> Reach(const api::TikvCluster& cluster, const Memory& memory) const;
   void LookAtVolumes(Memory* memory, reconcile::Observed* seen) const;
-  // False if the pass has to wait for the answer, which then wakes the cluster.
+  // False if the pass has to wait for the answer, or for another try.
   bool LookAtPd(const std::string& cluster, Memory* memory, reconcile::Observed* seen) const;
   std::optional<PdLook::Result> AskPd(const std::string& cluster, PdPort* port,
                                       Memory* memory) const;

@@ -37,6 +37,31 @@ TEST(ClustersTest, NothingIsWrittenWhileNothingChanges) {
   EXPECT_EQ(world.server().writes(), before);
 }
 
+TEST(ClustersTest, AnElectionOfPdIsNoOutage) {
+  World world;
+  world.StartOperator();
+  world.ApplyCluster({});
+  ASSERT_READY(world, minutes(2));
+  const auto unready = [&] { return !world.IsReady(); };
+  world.FailNextLooks(4);
+  EXPECT_FALSE(world.RunUntil(unready, minutes(2)));
+  world.FailNextLooks(20);
+  EXPECT_TRUE(world.RunUntil(unready, minutes(2)));
+}
+
+TEST(ClustersTest, AsksEachMemberInTurnAfterAFailure) {
+  reconcile::Observed seen;
+  seen.cluster.meta = {.name = "c", .ns = "n"};
+  for (const char* name : {"c-pd-0", "c-pd-1"}) {
+    seen.pods.emplace_back().meta = {.name = name, .labels = {{api::kComponentLabel, "pd"}}};
+    seen.pods.back().ready = true;
+  }
+  std::string asked;
+  for (size_t failures = 0; failures < 4; ++failures)
+    asked += AddressOfPd(seen, failures).substr(0, 6) + " ";
+  EXPECT_EQ(asked, "c-pd.n c-pd-1 c-pd-0 c-pd.n ");
+}
+
 TEST(ClustersTest, ScalesOutAndIn) {
   World world;
   world.StartOperator();

@@ -57,7 +57,8 @@ struct World::PdDoor final : PdPort {
     ++world->pd_looks_;
     const absl::Time now = Now(world->cluster_.clock());
     std::optional<pdapi::Picture> picture = world->pd_.Look(now, extras.rules);
-    if (!picture) return tikv::Unavailable("connection refused");
+    if (!picture || world->pd_looks_ <= world->last_failed_look_)
+      return tikv::Unavailable("connection refused");
     if (!extras.keyspaces) picture->keyspaces.reset();
     if (world->still_) {
       // "basic-pd.NAMESPACE.svc:2379"

@@ -60,6 +60,7 @@ class World {
   reconcile::FakePd& pd() { return pd_; }
   // How often the operator has asked a PD how things are.
   int pd_looks() const { return pd_looks_; }
+  void FailNextLooks(int looks) { last_failed_look_ = pd_looks_ + looks; }
   // What happened that must not; empty: nothing.
   std::vector<std::string> violations() const;
 
@@ -88,7 +89,7 @@ class World {
   std::unique_ptr<OperatorProcess> process_;
   bool alive_ = false;  // The operator.
   bool still_ = false;
-  int pd_looks_ = 0;
+  int pd_looks_ = 0, last_failed_look_ = 0;
   int kill_at_write_ = 0;
   std::map<std::string, tikv::MonotonicTime> off_;  // Nodes without power, since when.
   std::map<std::string, tikv::MonotonicTime>
