@@ -37,6 +37,14 @@ absl::StatusOr<Meta> Meta::Parse(const Json& object) {
       out.owner = {owner.Get("kind"), owner.Get("name"), owner.Get("uid")};
   }
   RETURN_IF_ERROR(status);
+  if (const std::string& record = out.Annotation(kUserMetadataAnnotation); !record.empty()) {
+    const Json added = Json::parse(record, nullptr, false);
+    for (const char* kind : {"labels", "annotations"}) {
+      for (const auto& entry : At(added, {kind}).items())
+        out.user_metadata_changed |=
+            At(object, {"metadata", kind, entry.key().c_str()}) != entry.value();
+    }
+  }
   return out;
 }
 

@@ -29,6 +29,8 @@ constexpr char kCtl[] = "ctl";
 
 // Hash of the object as the operator last wanted it: what has it need not be written again.
 constexpr char kAppliedAnnotation[] = "tikv.org/applied";
+// The user's labels and annotations that were added last, as JSON.
+constexpr char kUserMetadataAnnotation[] = "tikv.org/user-metadata";
 
 // The object that controls another one.
 struct Owner {
@@ -47,7 +49,8 @@ struct Meta {
   std::optional<Owner> owner;  // The controller.
   std::vector<std::string> finalizers;
   absl::Time created = kNever;
-  absl::Time deleted = kNever;  // Since when it is being deleted.
+  absl::Time deleted = kNever;         // Since when it is being deleted.
+  bool user_metadata_changed = false;  // An entry differs from kUserMetadataAnnotation.
 
   // From an object's "metadata".  InvalidArgument when that is not what Kubernetes sends.
   static absl::StatusOr<Meta> Parse(const Json& object);

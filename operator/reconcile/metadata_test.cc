@@ -40,6 +40,11 @@ TEST_F(UserSettings, ClaimsAndServicesTakeLabelsAndAnnotations) {
             "True: AsWanted");
   EXPECT_EQ(all("labels", "team"), "abb");
   EXPECT_EQ(all("annotations", "x.io/y"), "122");
+  world_.Edit("PersistentVolumeClaim", "data-basic-tikv-0",
+              R"({"metadata": {"labels": {"team": null}}})");
+  world_.Edit("Service", "basic-pd", R"({"metadata": {"labels": {"team": "c"}}})");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_EQ(all("labels", "team"), "abb") << "edits by hand are undone";
   ASSERT_EQ(Apply(R"({"claims": {"labels": null}, "services": null})"), "True: AsWanted");
   EXPECT_EQ(all("labels", "team"), "");
   EXPECT_EQ(all("annotations", "x.io/y"), "1");

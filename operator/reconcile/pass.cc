@@ -299,9 +299,14 @@ void Pass::Freeze(std::string reason, std::string message) {
 }
 
 bool Pass::Settled(const Instance& instance) const {
-  if (!instance.ready()) return false;
+  if (!instance.ready() || IsOnDeletedNode(instance)) return false;
   const absl::Time settled = instance.pod->ready_since + kSettleTime;
   return now >= settled && seen.pd && seen.pd->taken >= settled;
+}
+
+bool Pass::IsOnDeletedNode(const Instance& instance) const {
+  return instance.pod != nullptr && !instance.pod->node.empty() && !seen.nodes.empty() &&
+         FindByName(seen.nodes, instance.pod->node) == nullptr;
 }
 
 bool Pass::IsCordoned(const Instance& instance) const {
@@ -425,7 +430,7 @@ bool Pass::Stamp(const api::Meta& there, api::Json* wanted) {
   api::Json& meta = (*wanted)["metadata"];
   meta["annotations"][api::kAppliedAnnotation] = hash;
   if (!there.uid.empty()) meta["uid"] = there.uid;
-  return there.Annotation(api::kAppliedAnnotation) == hash;
+  return there.Annotation(api::kAppliedAnnotation) == hash && !there.user_metadata_changed;
 }
 
 void Pass::PutStatuses() {

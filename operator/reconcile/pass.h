@@ -196,6 +196,8 @@ class Pass {
   // PD's picture shows an instance as it has been since its pod became ready, some seconds ago.
   bool Settled(const Instance& instance) const;
   bool IsCordoned(const Instance& instance) const;  // That is, its node.
+  // Its pod still looks ready then, until Kubernetes removes it about a minute later.
+  bool IsOnDeletedNode(const Instance& instance) const;
   // Its node is cordoned and will soon be emptied, if it ever is.
   bool IsDraining(const Store& store) const;
   // Drains wait until the operator has replaced the instances of this component on their node.

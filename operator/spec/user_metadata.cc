@@ -65,8 +65,8 @@ api::UserMetadata LabelsOfTemplate(const api::RawJson& pod_template) {
 std::optional<Json> UserMetadataPatch(const api::Meta& there, const api::UserMetadata& wanted) {
   const Json now = api::ToJson(wanted);
   const std::string record = wanted == api::UserMetadata() ? "" : now.dump();
-  const std::string& recorded = there.Annotation(kUserMetadataAnnotation);
-  if (recorded == record) return std::nullopt;
+  const std::string& recorded = there.Annotation(api::kUserMetadataAnnotation);
+  if (recorded == record && !there.user_metadata_changed) return std::nullopt;
   const Json before = Json::parse(recorded, nullptr, false);
   Json patch;
   for (const char* kind : {"labels", "annotations"}) {
@@ -75,7 +75,7 @@ std::optional<Json> UserMetadataPatch(const api::Meta& there, const api::UserMet
     }
     for (const auto& entry : api::At(now, {kind}).items()) patch[kind][entry.key()] = entry.value();
   }
-  patch["annotations"][kUserMetadataAnnotation] = record.empty() ? Json() : Json(record);
+  patch["annotations"][api::kUserMetadataAnnotation] = record.empty() ? Json() : Json(record);
   return patch;
 }
 

@@ -10,9 +10,6 @@
 
 namespace tikv_operator::spec {
 
-// What was added last, as JSON.  The operator's cache does not keep the entries themselves.
-constexpr char kUserMetadataAnnotation[] = "tikv.org/user-metadata";
-
 // InvalidArgument for what Kubernetes would refuse, and for the operator's own keys.  `field` is
 // for the message.
 absl::Status CheckUserMetadata(const api::UserMetadata& given, std::string_view field);
