@@ -149,6 +149,7 @@ std::string Format(const View& view, absl::Time now) {
                      view.cluster.meta.ns, view.cluster.meta.name, is_ready ? "ready" : "not ready",
                      status.version.empty() ? "(none yet)" : status.version, status.pd.shown,
                      status.stores.shown, status.pd_address) +
+         (view.cluster.spec.paused ? "It is paused; `kubectl tikv resume` ends that.\n" : "") +
          StandbyLine(view) + CurrentStep(view, now) + Conditions(view) + "\n" + Members(view) +
          "\n" + FormatStores(view) + TidbServers(view) + Events(view, now);
 }

@@ -46,6 +46,9 @@ Request ToRequest(const RemoveStore& c) {
 Request ToRequest(const KeepStore& c) {
   return {"POST", fmt::format("store/{}/state?state=Up", c.store), nullptr};
 }
+Request ToRequest(const DeleteLabel& c) {
+  return {"DELETE", fmt::format("store/{}/label", c.store), c.name};
+}
 Request ToRequest(const SetLabels& c) {
   return {"POST", fmt::format("store/{}/label", c.store), c.labels};
 }

@@ -11,6 +11,7 @@ struct Describer {
   std::string operator()(const StopEvicting& c) const { return Of("StopEvicting", c.store); }
   std::string operator()(const RemoveStore& c) const { return Of("RemoveStore", c.store); }
   std::string operator()(const KeepStore& c) const { return Of("KeepStore", c.store); }
+  std::string operator()(const DeleteLabel& c) const { return Of("DeleteLabel", c.store); }
   std::string operator()(const SetLabels& c) const { return Of("SetLabels", c.store); }
   std::string operator()(const RemoveMember& c) const { return Of("RemoveMember", c.id); }
   std::string operator()(const TransferLeader& c) const { return "TransferLeader to " + c.to; }

@@ -155,6 +155,11 @@ struct SetLabels {
   uint64_t store = 0;
   std::map<std::string, std::string> labels;
 };
+// Takes one of those labels away.
+struct DeleteLabel {
+  uint64_t store = 0;
+  std::string name;
+};
 // Goes on without the member.
 struct RemoveMember {
   uint64_t id = 0;
@@ -197,10 +202,11 @@ struct EndMaintenance {
 
 // One request.  Asking again for what is so already is no error, but for RemoveMember,
 // BeginMaintenance and CreateKeyspace.
-using Call = std::variant<EvictLeaders, StopEvicting, ReserveStop, RemoveStore, KeepStore,
-                          SetLabels, RemoveMember, TransferLeader, SetReplication, SetGcLifetime,
-                          SetRules, DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog,
-                          SetAccessMode, SetGrant, RevokeGrant, CreateKeyspace, DeleteKeyspace>;
+using Call =
+    std::variant<EvictLeaders, StopEvicting, ReserveStop, RemoveStore, KeepStore, SetLabels,
+                 DeleteLabel, RemoveMember, TransferLeader, SetReplication, SetGcLifetime, SetRules,
+                 DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog, SetAccessMode,
+                 SetGrant, RevokeGrant, CreateKeyspace, DeleteKeyspace>;
 
 // "EvictLeaders 4", for logs.
 std::string Describe(const Call& call);

@@ -73,6 +73,16 @@ void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, 
   conditions->push_back(std::move(next));
 }
 
+Finding HasPodOnDeletedNode(const Pass& pass) {
+  for (const Instance* instance : pass.Instances()) {
+    if (!pass.IsOnDeletedNode(*instance)) continue;
+    return {true, "NodeDeleted",
+            fmt::format("{} is on node {}, which has been deleted", instance->meta.name,
+                        instance->pod->node)};
+  }
+  return {false, "", ""};
+}
+
 Finding IsDegraded(const Pass& pass) {
   if (pass.frozen) return {true, pass.block_reason, pass.block_message};
   for (const Instance* instance : pass.Instances()) {
@@ -96,6 +106,7 @@ Finding IsDegraded(const Pass& pass) {
       return {true, "PodInTrouble", instance->meta.name + ": " + TroubleOf(*instance)};
     }
   }
+  if (Finding deleted = HasPodOnDeletedNode(pass); deleted.yes) return deleted;
   if (!pass.seen.pd && !pass.cluster.status.cluster_id.empty()) {
     return {true, "PdUnreachable", pass.seen.pd_error};
   }

@@ -22,6 +22,7 @@ void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, 
 Finding IsAvailable(const Pass& pass);
 // Something is amiss that the operator did not cause.  REQUIRES: the members' conditions are set.
 Finding IsDegraded(const Pass& pass);
+Finding HasPodOnDeletedNode(const Pass& pass);
 // One host or zone holds the majority of a region, or of PD's members.
 Finding AreReplicasColocated(const Pass& pass);
 

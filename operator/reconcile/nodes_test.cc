@@ -44,6 +44,33 @@ TEST_P(LocalVolumes, EveryNodeIsDeletedWithoutWarning) {
   }
 }
 
+TEST_P(LocalVolumes, PodsThatOutliveTheirNodeDoNotCountAsReady) {
+  Observed seen = world_.Look();
+  std::erase_if(seen.nodes, [](const api::Node& node) { return node.meta.name == "a"; });
+  std::string conditions;
+  for (const auto& task : Reconcile(seen).tasks) {
+    for (const Action& action : task.actions) {
+      const auto* put = std::get_if<PutStatus>(&action);
+      if (put == nullptr || put->ref.kind != "TikvCluster") continue;
+      for (const api::Json& c : put->status["conditions"]) {
+        if (c["reason"] == "NodeDeleted")
+          conditions += api::TextAt(c, {"type"}) + "=" + api::TextAt(c, {"status"}) + " ";
+      }
+    }
+  }
+  EXPECT_EQ(conditions, "Ready=False Degraded=True ");
+}
+
+TEST_P(LocalVolumes, ADrainThatWaitsForAPausedClusterNamesTheCommand) {
+  Apply(R"({"failover": {"moveOnDrain": true}})");
+  Apply(R"({"paused": true})");
+  nodes_["new-a"] = nodes_["a"];
+  nodes_["a"].cordoned = true;
+  EXPECT_EQ(Apply(), "False: Paused");
+  EXPECT_THAT(world_.Message("Blocked"), HasSubstr("kubectl tikv resume basic"));
+  EXPECT_EQ(Apply(R"({"paused": false})"), "True: AsWanted");
+}
+
 TEST_P(LocalVolumes, EveryDrainWaitsUntilTheDataHasMoved) {
   Apply(R"({"failover": {"moveOnDrain": true}})");
   for (const std::string node : {"a", "b", "c"}) {
@@ -102,6 +129,45 @@ TEST_P(LocalVolumes, AReplacementWaitsInTheZoneThatTheRulesNeed) {
   Apply();
   EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "late");
   EXPECT_EQ(world_.Instances("TikvStore"), "basic-tikv-0 basic-tikv-1 basic-tikv-3");
+}
+
+TEST_P(LocalVolumes, AWaitingReplacementFollowsTheZonesOfTheSpec) {
+  Apply(R"({"placement": {"zones": ["z1", "z2", "z3"]}})");
+  nodes_["d"] = {"z4"};
+  world_.DeleteNode("c");
+  Apply();
+  EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "");
+  EXPECT_EQ(Apply(R"({"placement": {"zones": ["z1", "z2", "z4"]}})"), "True: AsWanted")
+      << world_.Log();
+  nodes_["e"] = {"z5"};
+  world_.DeleteNode("d");
+  Apply();
+  EXPECT_EQ(Apply(R"({"placement": null})"), "True: AsWanted") << world_.Log();
+  EXPECT_EQ(PodsOn("e"), 2);
+}
+
+TEST_P(LocalVolumes, ReplacementsWaitForAThirdNodeUnlessTheyMayShare) {
+  world_.DeleteNode("c");
+  for (int pod = 0; pod < 2; ++pod) {  // The first one also asks for a zone of its own.
+    Apply();
+    world_.Skip(absl::Minutes(10));
+  }
+  EXPECT_EQ(Apply(), "False: NoNodeFits") << world_.Log();
+  EXPECT_EQ(PodsOn("a") + PodsOn("b"), 4);
+  nodes_["late"] = {"z1"};
+  EXPECT_EQ(Apply(), "True: AsWanted") << world_.Log();
+  EXPECT_EQ(PodsOn("late"), 2);
+  world_.DeleteNode("late");
+  Apply();
+  EXPECT_EQ(Apply(R"({"failover": {"repairColocation": false}})"), "True: AsWanted")
+      << world_.Log();
+}
+
+TEST_P(LocalVolumes, ALabelThatLeavesTheTopologyLeavesTheStores) {
+  Apply(R"({"topology": [{"name": "host", "nodeLabel": "kubernetes.io/hostname"}]})");
+  const Observed seen = world_.Look();
+  for (const pdapi::Store& store : seen.pd->stores)
+    EXPECT_THAT(store.labels, testing::ElementsAre(testing::Key("host")));
 }
 
 }  // namespace

@@ -113,6 +113,32 @@ std::vector<std::string> ZonesOfReplacement(const Pass& pass, const Instance& in
   return ahead < needs.size() ? needs[ahead] : std::vector<std::string>();
 }
 
+bool WaitsInOutdatedZones(const Pass& pass, const Instance& instance) {
+  const std::string& zones = instance.pod->meta.Annotation(spec::kZonesAnnotation);
+  return !zones.empty() && pass.seen.pd && IsNew(instance) &&
+         zones != absl::StrJoin(ZonesOfReplacement(pass, instance), ",");
+}
+
+// It takes over from the third of three nodes with local volumes.  On one of the other two it would
+// form a majority, which would be lost when that node is replaced next.
+bool NeedsThirdNode(const Pass& pass, const Instance& instance) {
+  const api::ClusterSpec& spec = pass.cluster.spec;
+  if (!spec.failover.repair_colocation || !IsNew(instance) ||
+      (instance.component == spec::kTikv && spec.max_replicas < 3))
+    return false;
+  std::set<std::string> staying, going;
+  for (const Instance* other : pass.Instances()) {
+    if (other->component != instance.component || other->local_node.empty() || other == &instance)
+      continue;
+    (other->home == nullptr || (other->home->cordoned && other->leaving()) ? going : staying)
+        .insert(other->local_node);
+  }
+  // A dead member is removed before its replacement has a node.
+  const bool succeeds_member = instance.component == spec::kPd && pass.members.size() == 3 &&
+                               spec::OrdinalOf(instance.meta.name) >= 3;
+  return staying.size() == 2 && (succeeds_member || !std::ranges::includes(staying, going));
+}
+
 }  // namespace
 
 std::string DomainOf(const Pass& pass, const Instance& instance, const std::string& node_label) {
@@ -165,6 +191,9 @@ void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {
       auto used = CountDomains(pass, instance.component, label.node_label, &instance);
       used.erase("");
       spread.min_domains = std::ssize(used) + 1;
+    } else if (label.node_label == spec::kHostnameLabel && NeedsThirdNode(pass, instance)) {
+      spread = {label.node_label, true};
+      spread.min_domains = 3;
     }
     input->spread.push_back(std::move(spread));
     if (instance.component == spec::kTikv && IsNew(instance) &&
@@ -177,6 +206,7 @@ void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {
 
 bool RelaxPlacement(Pass& pass, Instance* instance) {
   const api::Pod& pod = *instance->pod;
+  if (pod.unschedulable && WaitsInOutdatedZones(pass, *instance)) return true;
   // An instance with data is missed while it waits.
   const absl::Duration patience = instance->id.empty() ? kSchedulingTime : kSchedulingTime / 4;
   if (!pod.unschedulable || pass.now < pod.meta.created + patience || instance->leaving())
@@ -191,6 +221,10 @@ bool RelaxPlacement(Pass& pass, Instance* instance) {
     return true;
   }
   if (!because("topology spread", spec::kRequiredSpreadAnnotation)) return false;
+  if (NeedsThirdNode(pass, *instance)) {  // Its next pod may share a zone, but still no node.
+    instance->may_colocate = true;
+    return pod.meta.Annotation(spec::kRequiredSpreadAnnotation) != spec::kHostnameLabel;
+  }
   if (!std::exchange(instance->may_colocate, true)) {
     pass.Tell(*instance, "SharingNode", "no node has room for it apart from the others", true);
   }

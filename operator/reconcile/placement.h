@@ -34,7 +34,8 @@ std::optional<Colocation> FindColocation(const Pass& pass);
 void Place(const Pass& pass, const Instance& instance, spec::PodInput* input);
 
 // If no node has room for the instance's pod, gives up what only the operator asked for: a node
-// apart from the others, or default requests.  True if the pod must be replaced for that.
+// apart from the others, default requests, or a zone that is no longer needed.  True if the pod
+// must be replaced for that.
 bool RelaxPlacement(Pass& pass, Instance* instance);
 
 }  // namespace tikv_operator::reconcile

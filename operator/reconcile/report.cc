@@ -148,6 +148,14 @@ void ReportTidb(Pass& pass) {
 Finding IsBlocked(const Pass& pass) {
   if (!pass.block_reason.empty()) return {true, pass.block_reason, pass.block_message};
   if (!pass.failures.empty()) return {true, pass.failures[0].reason, pass.failures[0].message};
+  for (const Instance* i : pass.Instances()) {
+    if (!pass.cluster.spec.paused || i->home == nullptr || !i->home->cordoned ||
+        !pass.HoldsDrains(i->component))
+      continue;
+    return {true, "Paused",
+            fmt::format("{} cannot move off node {} until you run `kubectl tikv resume {} -n {}`",
+                        i->meta.name, i->local_node, pass.cluster.meta.name, pass.cluster.meta.ns)};
+  }
   return {false, "NothingToSeeTo", ""};
 }
 
@@ -220,8 +228,8 @@ void ReportCluster(Pass& pass) {
   const bool tidb_done =
       !status.tidb || status.tidb->ready == status.tidb->total || api::IsStandby(pass.cluster);
   const bool accepted = pass.cluster.spec == pass.seen.cluster.spec;
-  const bool as_wanted =
-      storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step;
+  const bool as_wanted = storage_done && tidb_done && accepted && pass.block_reason.empty() &&
+                         blocked.reason != "Paused" && !pass.step;
   Finding ready{as_wanted && available.yes, "AsWanted", ""};
   if (pass.cluster.spec.stopped) {
     const bool stopping = pass.step || std::ranges::any_of(pass.Instances(), [](const Instance* i) {
@@ -230,6 +238,8 @@ void ReportCluster(Pass& pass) {
     ready = {false, stopping ? "Stopping" : "Stopped", "spec.stopped is true"};
   } else if (as_wanted && !available.yes) {
     ready = available;
+  } else if (const Finding deleted = HasPodOnDeletedNode(pass); as_wanted && deleted.yes) {
+    ready = {false, deleted.reason, deleted.message};
   } else if (!ready.yes) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";

@@ -27,6 +27,15 @@ std::vector<Layout> LayoutsOf(const pdapi::RuleBundle& bundle) {
   return layouts;
 }
 
+std::set<std::string> ZonesOf(const pdapi::RuleBundle& bundle) {
+  std::set<std::string> zones;
+  for (const pdapi::Rule& rule : bundle.rules) {
+    if (rule.constraints.empty()) continue;
+    zones.insert(rule.constraints.front().values.begin(), rule.constraints.front().values.end());
+  }
+  return zones;
+}
+
 bool SeesRules(const Pass& pass) { return pass.seen.pd && pass.seen.pd->rules; }
 
 // Empty if PD has no rules of the operator, or has not been asked.
@@ -89,6 +98,27 @@ std::string ZonesInWant(const Pass& pass, const Instance& store, const std::stri
     }
   }
   return "";
+}
+
+// The zones where a new store would fill a gap in the spec's rules, if they have no use for
+// `store`.
+std::vector<std::string> ZonesThatSucceed(const Pass& pass, const Instance& store) {
+  const pdapi::RuleBundle wanted = spec::RuleBundleOf(pass.cluster.spec);
+  const auto gaps = [&](const Instance* kept, const std::string& added) {
+    StoresByZone stores =
+        CountStoresByZone(pass, [&](const Store& s) { return &s == kept || !s.leaving(); });
+    ++stores[added];
+    int64_t sum = 0;
+    for (const Layout& layout : LayoutsOf(wanted)) {
+      for (const auto& [zones, count] : MissingStores(layout, stores)) sum += count;
+    }
+    return sum;
+  };
+  const int64_t now = gaps(nullptr, "");
+  if (gaps(&store, "") < now) return {};
+  std::set<std::string> zones = ZonesOf(wanted);
+  std::erase_if(zones, [&](const std::string& zone) { return gaps(nullptr, zone) == now; });
+  return {zones.begin(), zones.end()};
 }
 
 // Our group must hide PD's default rule, and must not hide anybody else's.
@@ -217,14 +247,10 @@ std::string WhyRulesNeed(const Pass& pass, const Instance& store) {
 
 std::vector<std::string> ZonesThatReplace(const Pass& pass, const Instance& store) {
   if (ZonesInWant(pass, store).empty()) return {};
-  std::set<std::string> zones;
-  for (const pdapi::RuleBundle& bundle :
-       {spec::RuleBundleOf(pass.cluster.spec), BundleInPd(pass)}) {
-    for (const pdapi::Rule& rule : bundle.rules) {
-      if (rule.constraints.empty()) continue;
-      zones.insert(rule.constraints.front().values.begin(), rule.constraints.front().values.end());
-    }
-  }
+  // PD keeps the old rules until the new ones have their stores.
+  if (auto successors = ZonesThatSucceed(pass, store); !successors.empty()) return successors;
+  std::set<std::string> zones = ZonesOf(spec::RuleBundleOf(pass.cluster.spec));
+  zones.merge(ZonesOf(BundleInPd(pass)));
   std::erase_if(zones,
                 [&](const std::string& zone) { return !ZonesInWant(pass, store, zone).empty(); });
   return {zones.begin(), zones.end()};

@@ -54,8 +54,8 @@ Store* PickLeaving(const Pass& pass, const std::vector<Store*>& staying) {
   std::map<std::string, int> zones;
   for (const Store* store : staying) ++zones[ZoneOf(pass, *store)];
   const auto worth = [&](const Store* s) {
-    return std::tuple(!WhyRulesNeed(pass, *s).empty(), s->ready(), -zones[ZoneOf(pass, *s)],
-                      -spec::OrdinalOf(s->meta.name));
+    return std::tuple(!WhyRulesNeed(pass, *s).empty(), s->ready() && !pass.IsOnDeletedNode(*s),
+                      -zones[ZoneOf(pass, *s)], -spec::OrdinalOf(s->meta.name));
   };
   return *std::ranges::min_element(staying, {}, worth);
 }

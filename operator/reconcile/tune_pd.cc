@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
@@ -8,11 +9,30 @@
 namespace tikv_operator::reconcile {
 namespace {
 
+// Removes PD's location labels that are not among those `kept`.  A value that the store's node does
+// not have was set by somebody else, and stays.
+void UnlabelStores(Pass& pass, const std::vector<std::string>& kept) {
+  for (const Store& store : pass.stores) {
+    if (store.pd == nullptr || store.removed || store.pod == nullptr) continue;
+    std::set<std::string> of_node = {store.pod->node};
+    if (const api::Node* node = FindByName(pass.seen.nodes, store.pod->node)) {
+      for (const auto& [name, value] : node->meta.labels) of_node.insert(value);
+    }
+    for (const auto& [name, value] : store.pd->labels) {
+      const bool dropped =
+          std::ranges::count(pass.seen.pd->location_labels, name) > std::ranges::count(kept, name);
+      if (dropped && of_node.contains(value))
+        pass.Do(PdCall{pdapi::DeleteLabel{store.pd->id, name}});
+    }
+  }
+}
+
 void TuneReplication(Pass& pass) {
   std::vector<std::string> labels;
   for (const api::TopologyLabel& label : pass.cluster.spec.topology) labels.push_back(label.name);
   const pdapi::Picture& pd = *pass.seen.pd;
   if (pd.max_replicas == pass.cluster.spec.max_replicas && pd.location_labels == labels) return;
+  UnlabelStores(pass, labels);  // First, since only the difference in PD shows that it is due.
   pass.Do(PdCall{pdapi::SetReplication{pass.cluster.spec.max_replicas, labels}});
 }
 

@@ -204,9 +204,11 @@ void AddIdentity(const PodInput& input, const Program& program, Json* metadata) 
   if (cluster.spec.external_access && !program.stateless) {
     annotations[kExternalHostAnnotation] = AdvertisedHost(cluster, name);
   }
-  if (std::ranges::any_of(input.spread, &Spread::required)) {
-    annotations[kRequiredSpreadAnnotation] = "true";
+  std::vector<std::string> required;
+  for (const Spread& spread : input.spread) {
+    if (spread.required) required.push_back(spread.node_label);
   }
+  if (!required.empty()) annotations[kRequiredSpreadAnnotation] = absl::StrJoin(required, ",");
   if (!input.force_new_cluster.empty()) annotations[kForceAnnotation] = input.force_new_cluster;
   for (const auto& [label, value] :
        InstanceLabels(cluster, program.component, input.group_name, name)) {

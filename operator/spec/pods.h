@@ -26,7 +26,7 @@ constexpr char kDefaultRequestsAnnotation[] = "tikv.org/default-requests";
 constexpr char kMasterKeyAnnotation[] = "tikv.org/master-key";
 // A hash of the CAs that it was started with.
 constexpr char kCaAnnotation[] = "tikv.org/ca";
-// Set if it may only be scheduled apart from the others.
+// The node labels by which it must be scheduled apart from the others, with commas between them.
 constexpr char kRequiredSpreadAnnotation[] = "tikv.org/required-spread";
 // The zones that it is confined to, with commas between them.
 constexpr char kZonesAnnotation[] = "tikv.org/zones";

@@ -179,6 +179,8 @@ bool FakePd::Do(const pdapi::Call& call) {
     Find(c->store)->seen.state = "Up";
     Find(c->store)->seen.regions = kRegions;
   }
+  if (const auto* c = std::get_if<pdapi::DeleteLabel>(&call))
+    Find(c->store)->seen.labels.erase(c->name);
   if (const auto* c = std::get_if<pdapi::SetLabels>(&call)) {
     for (const auto& [name, value] : c->labels) Find(c->store)->seen.labels[name] = value;
   }
