@@ -91,7 +91,7 @@ fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARG
 
 bench: test-deps  ## benchmark against TiKV's figures (ARGS=--help for options)
 	@$(INSTALL) zstd
-	@$(call compile,$(BUILD),$(PROGRAMS) tikv_lock_counts)
+	@$(call compile,$(BUILD),$(PROGRAMS) tikv_lock_counts tikv_slow_disk)
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench --bin build/$(BUILD)/bin $(ARGS)
 

@@ -10,9 +10,14 @@ import (
 	"text/tabwriter"
 )
 
-// referenceRelease is the release that was measured side by side with TiKV.  A build's gain over it
-// in one run, times its ratio to TiKV, compares that build with TiKV on any machine.
-const referenceRelease, referenceCommit = "0.1.0", "f95588e"
+// release was measured side by side with TiKV.  A build's gain over it in one run, times its ratio
+// to TiKV, compares that build with TiKV on any machine.
+type release struct {
+	version, commit string
+	figures         []referenceFigure
+}
+
+var releases = []release{{"0.1.0", "f95588e", firstFigures}, {"0.2.0", "e77e8b5e", secondFigures}}
 
 const cpuWithPD = "cpu_with_pd_us_per_op"
 
@@ -29,7 +34,7 @@ func cpuFigure(title, line, metric string, ratio, atLeast float64) referenceFigu
 	return referenceFigure{title: title, line: line, metric: metric, ratio: ratio, atLeast: atLeast}
 }
 
-var referenceFigures = []referenceFigure{
+var firstFigures = []referenceFigure{
 	cpuFigure("Transactional load", "large/txn/load", cpuWithPD, 0.7, 3),
 	{line: "large/txn/load", metric: "times_written", tikv: 7.4, atMost: 5},
 	{line: "large/txn/load", metric: "peak_rss_mib", tikv: 454, atMost: 454},
@@ -64,25 +69,65 @@ var referenceFigures = []referenceFigure{
 	cpuFigure("sysbench read-write", "sql/sysbench", "cpu_us_per_transaction", 1.9, 3),
 }
 
-func isCompared(line string) bool {
-	return slices.ContainsFunc(referenceFigures, func(f referenceFigure) bool { return f.line == line })
+var secondFigures = []referenceFigure{
+	cpuFigure("Transactional load", "large/txn/load", cpuWithPD, 2.6, 2.5),
+	cpuFigure("Transactional get", "large/txn/get", cpuWithPD, 5.4, 2.5),
+	cpuFigure("Get of an absent key", "large/txn/absent", cpuWithPD, 3.5, 2.5),
+	cpuFigure("Batch get", "large/txn/batch-get", cpuWithPD, 5.3, 2.5),
+	cpuFigure("Transactional scan", "large/txn/scan", cpuWithPD, 17, 2.5),
+	cpuFigure("One-phase insert", "large/txn/insert", cpuWithPD, 3.1, 2.5),
+	cpuFigure("Raw load", "large/raw/load", cpuWithPD, 2.9, 2.5),
+	cpuFigure("Raw get", "large/raw/get", cpuWithPD, 3.7, 2.5),
+	cpuFigure("JSON load, 700 B", "large/json-700/load", cpuWithPD, 2.7, 2.5),
+	{line: "large/json-700/load", metric: "space_percent", tikv: 43, atMost: 30},
+	{line: "large/json-700/load", metric: "times_written", tikv: 3.1, atMost: 2.5},
+	cpuFigure("JSON load, 3,500 B", "large/json-3500/load", cpuWithPD, 2.5, 2.5),
+	{line: "large/json-3500/load", metric: "space_percent", tikv: 32, atMost: 30},
+	{line: "large/json-3500/load", metric: "times_written", tikv: 2.5, atMost: 2.5},
+	cpuFigure("Raw get, one client", "3stores/raw-get/1", cpuWithPD, 4.8, 2.5),
+	cpuFigure("Raw get", "3stores/raw-get/64", cpuWithPD, 5.7, 2.5),
+	cpuFigure("Raw put, one client", "3stores/raw-put/1", cpuWithPD, 3.3, 2.5),
+	cpuFigure("Raw put", "3stores/raw-put/64", cpuWithPD, 3.2, 2.5),
+	cpuFigure("Raw scan", "3stores/raw-scan/16", cpuWithPD, 3.2, 2.5),
+	cpuFigure("Transactional scan", "3stores/txn/scan/16", cpuWithPD, 38, 2.5),
+	cpuFigure("Transactional get", "3stores/txn/get/64", cpuWithPD, 4.4, 2.5),
+	cpuFigure("One-phase commit, one client", "3stores/txn/1pc/1", cpuWithPD, 4.1, 2.5),
+	cpuFigure("One-phase commit", "3stores/txn/1pc/64", cpuWithPD, 3.3, 2.5),
+	cpuFigure("Two-phase commit", "3stores/txn/2pc/64", cpuWithPD, 3.3, 2.5),
+	cpuFigure("Pessimistic transaction", "3stores/txn/pessimistic/64", cpuWithPD, 3.2, 2.5),
+	cpuFigure("One hot key", "3stores/txn/hot-key/16", cpuWithPD, 4.2, 2.5),
 }
 
-// referencePrograms returns the folder of the reference release, which is built on first use.
-func referencePrograms() (string, error) {
-	cmd := exec.Command("e2e/setup/release", referenceCommit)
+func isCompared(line string) bool {
+	return slices.ContainsFunc(slices.Concat(firstFigures, secondFigures), func(f referenceFigure) bool { return f.line == line })
+}
+
+// programsOf returns the folder that --versus stands for.  A release is built on first use.
+func programsOf(versus string) (string, error) {
+	at := slices.IndexFunc(releases, func(r release) bool { return versus == r.version || versus == r.commit })
+	if at < 0 {
+		return versus, nil
+	}
+	cmd := exec.Command("e2e/setup/release", releases[at].commit)
 	cmd.Stderr = os.Stderr
 	folder, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("--versus %s, which works from the repository's root: %w", referenceCommit, err)
+		return "", fmt.Errorf("--versus %s, which works from the repository's root: %w", versus, err)
 	}
 	return strings.TrimSpace(string(folder)), nil
 }
 
-// isReference knows the release by its folder in the cache, because its programs do not print their commit.
-func isReference(build string) bool {
-	return strings.HasPrefix(buildName(build), "release-"+referenceCommit)
+// releaseIn knows a release by its folder in the cache, because its programs do not print their commit.
+func releaseIn(build string) release {
+	for _, r := range releases {
+		if strings.HasPrefix(buildName(build), "release-"+r.commit) {
+			return r
+		}
+	}
+	return release{}
 }
+
+func isReference(build string) bool { return releaseIn(build).commit != "" }
 
 // Comparison holds one figure of a build against the reference release and TiKV.
 type Comparison struct {
@@ -101,12 +146,16 @@ type Comparison struct {
 // compare returns the figures that both the reference release and the first other build have.
 func compare(rows []*row) (out []Comparison) {
 	first := slices.IndexFunc(rows, func(r *row) bool { return !isReference(r.Build) })
-	for _, f := range referenceFigures {
+	base := slices.IndexFunc(rows, func(r *row) bool { return isReference(r.Build) })
+	if first < 0 || base < 0 {
+		return nil
+	}
+	for _, f := range releaseIn(rows[base].Build).figures {
 		var ours, reference *row
 		for _, r := range rows {
 			switch {
 			case r.Line != f.line || r.Values[f.metric] == 0:
-			case isReference(r.Build):
+			case r.Build == rows[base].Build:
 				reference = r
 			case r.Build == rows[first].Build:
 				ours = r
@@ -128,9 +177,9 @@ func (f referenceFigure) compare(ours, reference *row) Comparison {
 		return c
 	}
 	c.TimesCheaper = c.Gain * f.ratio
-	c.Wanted, c.Grade = "no slower", grade(c.Gain >= 1 && c.TimesCheaper >= f.atLeast, false, false)
+	c.Wanted, c.Grade = "no slower", grade(c.Gain >= 1, false, false)
 	if f.atLeast > 0 {
-		c.Wanted = fmt.Sprintf("%gx", f.atLeast)
+		c.Wanted, c.Grade = fmt.Sprintf("%gx", f.atLeast), grade(c.TimesCheaper >= f.atLeast, false, false)
 	}
 	c.Disturbed = ours.Busy() || reference.Busy() || max(ours.Drift, reference.Drift) > 0.1
 	return c
@@ -153,7 +202,7 @@ func caveat(runs []Run) string {
 
 func printComparisons(all []Comparison, caveat string) {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "\nline\t%s\tours\tgain\tcheaper than TiKV\twanted\n", referenceCommit)
+	fmt.Fprint(w, "\nline\trelease\tours\tgain\tcheaper than TiKV\twanted\n")
 	for _, c := range all {
 		name, verdict := c.Line, strings.ToUpper(c.Grade)
 		if c.Title == "" {

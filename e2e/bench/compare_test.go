@@ -33,6 +33,10 @@ func TestCPUIsComparedThroughTheReferenceAndBytesDirectly(t *testing.T) {
 	require.NotContains(t, string(svg), "%!")
 }
 
+func TestEachReleaseHasItsOwnRatios(t *testing.T) {
+	require.InDelta(t, 2.5*2.9, compare(loadsOf("/cache/release-e77e8b5e0000/bin"))[0].TimesCheaper, 1e-9)
+}
+
 func TestOtherBuildsSayNothingAboutTiKV(t *testing.T) {
 	require.Empty(t, compare(loadsOf("/old/bin")))
 }
@@ -48,8 +52,10 @@ func namesOf(s selection) (names []string) {
 
 func TestEveryReferenceFigureHasALine(t *testing.T) {
 	names := namesOf(selection{pattern: regexp.MustCompile(""), compared: true})
-	for _, f := range referenceFigures {
-		require.Contains(t, names, f.line)
+	for _, r := range releases {
+		for _, f := range r.figures {
+			require.Contains(t, names, f.line)
+		}
 	}
 	require.NotContains(t, names, "backup")
 }

@@ -29,6 +29,7 @@ func largeLines() []group {
 			line{"insert", largeInserts}),
 		largeGroup("large/raw/", func(ctx context.Context, e *env) (Values, error) { return e.loadLarge(ctx, e.rows/4, true) },
 			line{"get", largeGets}),
+		jsonGroup(700), jsonGroup(3500), coldGroup(700), coldGroup(3500),
 	}
 }
 
@@ -57,7 +58,11 @@ func (e *env) loadLarge(ctx context.Context, rows int, raw bool) (Values, error)
 	if err != nil {
 		return nil, err
 	}
-	v, err := e.measureLoad(ctx, t, shuffled(rows))
+	return e.measureShuffledLoad(ctx, t)
+}
+
+func (e *env) measureShuffledLoad(ctx context.Context, t *largeTable) (Values, error) {
+	v, err := e.measureLoad(ctx, t, shuffled(t.rows))
 	if err != nil {
 		t.close()
 		e.table = nil
@@ -72,6 +77,7 @@ func (e *env) measureLoad(ctx context.Context, t *largeTable, order []int) (Valu
 		return nil, err
 	}
 	v["data_mb"] = float64(t.rows*t.valueBytes) / 1e6
+	v["space_percent"] = 100 * v["tables_mb"] / v["data_mb"]
 	return v, t.get(ctx)
 }
 

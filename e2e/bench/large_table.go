@@ -31,16 +31,18 @@ const (
 // ids, so the odd ones are absent.  Reads check their results.
 type largeTable struct {
 	rows, valueBytes int
+	json             bool          // Values are orders, and otherwise hex digits.
 	txn              *txnkv.Client // One of the two is nil.
 	raw              *rawkv.Client
 }
 
 // startLargeTable replaces the env's cluster with an empty store that has a small cache.
-func (e *env) startLargeTable(ctx context.Context, rows int, raw bool, storeConfig, pdConfig string) (*largeTable, error) {
+func (e *env) startLargeTable(ctx context.Context, rows int, raw bool, storeConfig, pdConfig string, storeEnv ...string) (*largeTable, error) {
 	e.stop()
 	err := e.startWith(ctx, 1, 1, "", func(o *cluster.Options) {
 		o.StoreConfig = cluster.NoLoadSplit + "storage.block-cache.capacity = '64MB'\n" + storeConfig
 		o.PDConfig = pdConfig
+		o.Prepare = storeEnvironment(storeEnv...)
 	})
 	if err != nil {
 		return nil, err
@@ -59,6 +61,15 @@ func (e *env) startLargeTable(ctx context.Context, rows int, raw bool, storeConf
 	return t, nil
 }
 
+// storeEnvironment is a cluster.Options.Prepare that sets variables for the stores only.
+func storeEnvironment(variables ...string) func(*cluster.Process) {
+	return func(p *cluster.Process) {
+		if !strings.HasPrefix(p.Name, "pd") {
+			p.SetEnv(variables...)
+		}
+	}
+}
+
 func (t *largeTable) close() {
 	if t.raw != nil {
 		t.raw.Close()
@@ -71,9 +82,12 @@ func largeKey(id int) []byte { return fmt.Appendf(nil, "t-%09d", id) }
 
 func (t *largeTable) anyID() int { return 2 * rand.IntN(t.rows) }
 
-// value returns random hex digits that depend only on the arguments.  The load writes version 0.
+// value depends only on the arguments.  The load writes version 0.
 func (t *largeTable) value(id int, version uint64) []byte {
 	random, value := rand.NewPCG(version, uint64(id)), make([]byte, 0, t.valueBytes+16)
+	if t.json {
+		return jsonOrder(rand.New(random), id, t.valueBytes)
+	}
 	var word [8]byte
 	for len(value) < t.valueBytes {
 		binary.LittleEndian.PutUint64(word[:], random.Uint64())
@@ -169,13 +183,17 @@ func (t *largeTable) getAbsent(ctx context.Context) error {
 }
 
 func (t *largeTable) batchGet(ctx context.Context) error {
+	return t.getMany(ctx, batchGetRows, t.anyID)
+}
+
+func (t *largeTable) getMany(ctx context.Context, rows int, pick func() int) error {
 	txn, err := t.txn.Begin()
 	if err != nil {
 		return err
 	}
-	ids, keys := make([]int, batchGetRows), make([][]byte, batchGetRows)
+	ids, keys := make([]int, rows), make([][]byte, rows)
 	for i := range ids {
-		ids[i] = t.anyID()
+		ids[i] = pick()
 		keys[i] = largeKey(ids[i])
 	}
 	found, err := txn.BatchGet(ctx, keys)
@@ -185,25 +203,28 @@ func (t *largeTable) batchGet(ctx context.Context) error {
 	return err
 }
 
-func (t *largeTable) scan(context.Context) error {
+func (t *largeTable) scan(ctx context.Context) error {
+	return t.scanRows(ctx, rand.IntN(t.rows-txnScanRows), txnScanRows)
+}
+
+func (t *largeTable) scanRows(ctx context.Context, first, rows int) error {
 	txn, err := t.txn.Begin()
 	if err != nil {
 		return err
 	}
-	first := rand.IntN(t.rows - txnScanRows)
 	it, err := txn.Iter(largeKey(2*first), nil)
 	if err != nil {
 		return err
 	}
 	defer it.Close()
-	for row := first; it.Valid(); row++ {
+	for row := first; it.Valid() && ctx.Err() == nil; row++ {
 		// After the last row, Next would fetch another batch.
-		if err := t.check(2*row, it.Value()); err != nil || row == first+txnScanRows-1 {
+		if err := t.check(2*row, it.Value()); err != nil || row == first+rows-1 {
 			return err
 		}
 		if err := it.Next(); err != nil {
 			return err
 		}
 	}
-	return errors.New("the scan ended early")
+	return errors.Join(errors.New("the scan ended early"), ctx.Err())
 }

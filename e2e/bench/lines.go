@@ -61,7 +61,7 @@ func loads(stores int) group {
 
 // groups are all lines.  Those whose cluster is disturbed start one of their own.
 func groups() []group {
-	return slices.Concat(largeLines(), []group{
+	return slices.Concat(largeLines(), agingLines(), []group{
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
 		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
@@ -233,6 +233,9 @@ var shown = []struct{ key, format string }{
 	{"times_written", "%.2f times written"}, {"raft_log_times", "Raft log %.2f"}, {"wal_times", "WAL %.2f"},
 	{"flush_times", "flush %.2f"}, {"compaction_times", "compaction %.2f"}, {"peak_rss_mib", "peak %.0f MiB"},
 	{"table_files", "%.0f table files"}, {"tables_mb", "tables %.0f MB"}, {"folder_mb", "folder %.0f MB"},
+	{"space_percent", "space %.1f %%"}, {"waits_per_mib", "%.2f waits per MiB"}, {"waits", "%.0f waits"},
+	{"commit_times_alone", "commits %.1fx"}, {"get_times_alone", "batch gets %.1fx"},
+	{"peak_times_the_cpu", "at worst %.1fx"}, {"recovery_seconds", "slow for %.0f s"},
 	{"filled_percent", "%.1f %% of the scaled disk"}, {"files_at_4tb", "%.0f files at 4 TB"},
 	{"load_times_the_cpu", "load %.2fx"}, {"get_times_the_cpu", "get %.2fx"}, {"put_times_the_cpu", "put %.2fx"},
 	{"peak_rows_per_second", "peak %.0f rows/s"}, {"rows_per_second", "mean %.0f rows/s"}, {"worst_of_mean", "worst second %.2f of it"},

@@ -69,6 +69,8 @@ type env struct {
 	// Cores of servers and of loaders; "" for any.
 	serverCores, clientCores string
 
+	slowDiskLibrary string // of the first build; the others use it too
+
 	profiles  string // folder for samples of the servers; "" for none
 	profileHz int
 
@@ -161,9 +163,9 @@ func mainOr() error {
 		return report(os.Args[2:])
 	}
 	bin := flag.String("bin", "build/release/bin", "folder of the programs to measure")
-	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...); "+referenceRelease+" for that release, which also compares with TiKV")
+	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...); 0.1.0 or 0.2.0 for that release, which also compares with TiKV")
 	lines := flag.String("lines", "", "regular expression: measure only lines that match")
-	compared := flag.Bool("compared", false, "measure only the lines that --versus "+referenceRelease+" compares with TiKV")
+	compared := flag.Bool("compared", false, "measure only the lines that --versus RELEASE compares with TiKV")
 	rows := flag.Int("rows", largeRows, "transactional rows of the large lines; there are a quarter as many raw ones")
 	steadyTime := flag.Duration("steady", 15*time.Minute, "how long the line steady holds its rate")
 	var storeConfig string
@@ -207,15 +209,14 @@ func mainOr() error {
 	if *rows < 1000 {
 		return fmt.Errorf("--rows %d: at least 1000", *rows)
 	}
-	if *versus == referenceRelease || *versus == referenceCommit {
-		if *versus, err = referencePrograms(); err != nil {
-			return err
-		}
+	if *versus, err = programsOf(*versus); err != nil {
+		return err
 	}
 	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, versions: *versions, profiles: *profiles,
 		profileHz: *profileHz, rows: *rows, steadyTime: *steadyTime, extraConfig: map[string]string{}}
 	for _, build := range builds(*bin) {
 		e.extraConfig[build] = storeConfig
+		e.slowDiskLibrary = filepath.Join(build, "libtikv_slow_disk.so")
 	}
 	if *quick {
 		e.seconds, e.keys, e.versions, e.rows = 1, 4_000, min(*versions, 1_000), min(*rows, 20_000)
@@ -335,8 +336,8 @@ func write(path string, run Run) error {
 func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a build and holds it against the original's figures.
 
-  make bench                                    all but the long lines, about 35 minutes
-  make bench ARGS="--compared --versus 0.1.0"   the comparison with TiKV
+  make bench                                    all but the long lines, about 45 minutes
+  make bench ARGS="--compared --versus 0.2.0"   the comparison with TiKV
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes

@@ -35,7 +35,7 @@ func (e *env) profile(processes []*cluster.Process) (*profiler, error) {
 	}
 	p := &profiler{path: filepath.Join(e.profiles, strings.ReplaceAll(e.line, "/", "-"))}
 	if isReference(e.binDir) {
-		p.path += "-" + referenceCommit
+		p.path += "-" + releaseIn(e.binDir).commit
 	}
 	// Release builds have no frame pointers: stacks are copied and unwound later.
 	p.cmd = exec.Command("perf", "record", "--call-graph", "dwarf,8192", "-F", strconv.Itoa(e.profileHz), "-o", p.path+".data",

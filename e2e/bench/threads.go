@@ -59,11 +59,7 @@ func spreadOverThreads(ctx context.Context, e *env) (Values, error) {
 		return nil, err
 	}
 	err = e.startWith(ctx, 1, 1, sixteenCores, withoutMerges, func(o *cluster.Options) {
-		o.Prepare = func(p *cluster.Process) {
-			if !strings.HasPrefix(p.Name, "pd") {
-				p.SetEnv("LD_PRELOAD="+library, "TIKV_LOCK_COUNTS="+string(counts))
-			}
-		}
+		o.Prepare = storeEnvironment("LD_PRELOAD="+library, "TIKV_LOCK_COUNTS="+string(counts))
 	})
 	if err != nil {
 		return nil, err

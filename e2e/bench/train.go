@@ -6,7 +6,7 @@ import (
 )
 
 // trainingLines are what cmake/train runs on instrumented servers, so that the compiler learns which code is hot.
-const trainingLines = `^large/(txn|raw)/|^3stores/(raw-|txn/)|^sql/(count|filter|group|top|like|sysbench)|^tenants/cost`
+const trainingLines = `^large/(txn|raw)/|^large/json.*/(load|get)|^3stores/(raw-|txn/)|^sql/(count|filter|group|top|like|sysbench)|^tenants/cost`
 
 // trainingConfig makes a small table go through flushes, compactions, splits and cache misses.
 const trainingConfig = `rocksdb.writecf.write-buffer-size = '16MiB'
