@@ -351,6 +351,7 @@ void Node::RegisterServices() {
     }
   };
   options.thread_name = "pd-client-port";
+  options.loops = std::clamp(static_cast<int>(MachineCores(&fs) / 2), 2, 16);
   // What there is no time for waits with the clients, who give up on it, and not in the sockets.
   options.limits.max_short_streams = 100;
   options.limits.max_lateness = std::chrono::milliseconds(60);
