@@ -39,7 +39,8 @@ struct Threads {
   ThreadPool feed_scans{{.name = "cdc-scan", .threads = 1}};
   ThreadExecutor memory{{.name = "memory-keeper"}, &process.clock};
   MemoryKeeper memory_keeper{&memory};
-  ThreadPool reads{Measured({.name = "unified-read-po"}, &process.clock, &process.metrics)};
+  ThreadPool reads{
+      Measured({.name = "unified-read-po", .cold_threads = 32}, &process.clock, &process.metrics)};
   // With one thread, a long debug request would hold up log truncation.
   ThreadPool background{
       {.name = "background",

@@ -51,6 +51,9 @@ class ThreadPool final : public TaskRunner {
     std::string name;          // Threads are "name-0", "name-1"...
     size_t threads = 2;        // At most.
     size_t max_queued = 4096;  // Where TryPost refuses.
+    // Up to so many tasks stop counting against `threads` once they have waited for the disk
+    // (DiskWaits), so that they do not hold up tasks that need only the CPU.
+    size_t cold_threads = 0;
     // Told by the thread that ran a task how long it had waited and taken; both or neither.
     Clock* clock = nullptr;
     std::function<void(Duration waited, Duration took)> on_done;
@@ -78,7 +81,11 @@ class ThreadPool final : public TaskRunner {
 
   MonotonicTime Now() const { return clock_ != nullptr ? clock_->Now() : MonotonicTime(); }
   bool Enqueue(Task&& task, size_t bound);
+  // These require the mutex.
+  size_t Concurrency() const;
+  void StartThreads();
   void StartThread();
+
   void Run();
   void RunOne(Queued next);
 
@@ -89,7 +96,8 @@ class ThreadPool final : public TaskRunner {
   std::condition_variable wake_up_;
   std::deque<Queued> queue_;
   uint64_t handled_ = 0;
-  size_t idle_ = 0;
+  size_t busy_ = 0;     // Threads that run a task.
+  size_t cold_ = 0;     // Those whose task has waited for the disk.
   size_t running_ = 0;  // Threads that have not ended.
   bool stopped_ = false;
   std::vector<std::thread> threads_;  // Grows under the mutex until stopped.

@@ -6,6 +6,7 @@
 #include <future>
 #include <thread>
 
+#include "lib/env/disk_waits.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/wake_later.h"
 
@@ -181,6 +182,30 @@ TEST(ThreadPoolTest, RunsBlockingTasksSideBySideAndBoundsItsQueue) {
   EXPECT_FALSE(pool.TryPost([] {}));
   release.set_value();
   third.get_future().wait();
+}
+
+TEST(ThreadPoolTest, TasksThatWaitForTheDiskMakeRoomForOthersUpToABound) {
+  std::promise<void> release;
+  std::shared_future<void> released = release.get_future().share();
+  std::promise<void> waiting[3], hot, last;
+  ThreadPool pool({.name = "pool", .threads = 1, .cold_threads = 2});
+  const auto post_cold = [&](int n) {
+    pool.Post([&, n] {
+      for (int wait = 0; wait < 3; ++wait) DiskWaits::Note();
+      waiting[n].set_value();
+      released.wait();
+    });
+  };
+  post_cold(0);
+  post_cold(1);
+  pool.Post([&] { hot.set_value(); });
+  hot.get_future().wait();
+  post_cold(2);
+  pool.Post([&] { last.set_value(); });
+  waiting[2].get_future().wait();
+  EXPECT_EQ(pool.queued(), 1U);
+  release.set_value();
+  last.get_future().wait();
 }
 
 TEST(ThreadPoolTest, ResizedWhileRunning) {

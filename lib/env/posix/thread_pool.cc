@@ -1,5 +1,8 @@
 #include <pthread.h>
 
+#include <algorithm>
+
+#include "lib/env/disk_waits.h"
 #include "lib/env/posix/thread_executor.h"
 
 namespace tikv {
@@ -13,7 +16,8 @@ bool ThreadPool::Enqueue(Task&& task, size_t bound) {
     std::lock_guard lock(mutex_);
     if (stopped_ || queue_.size() >= bound) return false;
     queue_.push_back({std::move(task), now});
-    if (idle_ < queue_.size() && running_ < options_.threads) StartThread();
+    StartThreads();
+    if (busy_ >= Concurrency()) return true;  // The next thread to finish takes it.
   }
   wake_up_.notify_one();
   return true;
@@ -41,9 +45,7 @@ void ThreadPool::Resize(size_t threads, size_t max_queued) {
     std::lock_guard lock(mutex_);
     options_.threads = threads;
     options_.max_queued = max_queued;
-    for (size_t i = idle_; !stopped_ && i < queue_.size() && running_ < threads; ++i) {
-      StartThread();
-    }
+    StartThreads();
   }
   wake_up_.notify_all();
 }
@@ -61,6 +63,14 @@ void ThreadPool::Stop() {
   }
 }
 
+size_t ThreadPool::Concurrency() const {
+  return options_.threads + std::min(cold_, options_.cold_threads);
+}
+
+void ThreadPool::StartThreads() {
+  while (!stopped_ && running_ < std::min(busy_ + queue_.size(), Concurrency())) StartThread();
+}
+
 void ThreadPool::StartThread() {
   ++running_;
   threads_.emplace_back([this, name = fmt::format("{}-{}", options_.name, threads_.size())] {
@@ -70,14 +80,21 @@ void ThreadPool::StartThread() {
 }
 
 void ThreadPool::Run() {
+  bool cold = false;
+  const std::function<void()> on_wait = [this, &cold] {
+    const std::lock_guard lock(mutex_);
+    cold = true;
+    ++cold_;
+    StartThreads();
+    if (!queue_.empty()) wake_up_.notify_one();
+  };
+  const auto surplus = [this] { return running_ > options_.threads + options_.cold_threads; };
   std::unique_lock lock(mutex_);
   while (true) {
-    ++idle_;
-    wake_up_.wait(lock,
-                  [this] { return stopped_ || !queue_.empty() || running_ > options_.threads; });
-    --idle_;
+    wake_up_.wait(
+        lock, [&] { return stopped_ || surplus() || (!queue_.empty() && busy_ < Concurrency()); });
     if (stopped_) return;
-    if (running_ > options_.threads) {
+    if (surplus()) {
       --running_;
       wake_up_.notify_one();  // What this one was woken for.
       return;
@@ -85,9 +102,14 @@ void ThreadPool::Run() {
     Queued next = std::move(queue_.front());
     queue_.pop_front();
     ++handled_;
+    ++busy_;
+    if (options_.cold_threads > 0) DiskWaits::OnNext(&on_wait);
     lock.unlock();
     RunOne(std::move(next));
+    DiskWaits::OnNext(nullptr);
     lock.lock();
+    --busy_;
+    if (std::exchange(cold, false)) --cold_;
   }
 }
 
