@@ -57,6 +57,16 @@ absl::Status CompactOnStore(rpc::Channel& store, const std::string& start, const
   return absl::OkStatus();
 }
 
+absl::Status RewriteBlobFiles(rpc::Channel& store) {
+  debugpb::CompactRequest request;
+  request.set_db(debugpb::KV);
+  request.set_cf("blobs");
+  const absl::Status status =
+      rpc::CallUnaryAndWait<debugpb::CompactResponse>(store, "/debugpb.Debug/Compact", request, {})
+          .status();
+  return absl::IsInvalidArgument(status) ? absl::OkStatus() : status;  // Before release 0.3.0.
+}
+
 absl::Status CompactInSteps(rpc::Channel& channel, const std::vector<std::string>& borders,
                             absl::FunctionRef<void(std::string_view)> progress,
                             CompactedStore* store) {
@@ -67,6 +77,10 @@ absl::Status CompactInSteps(rpc::Channel& channel, const std::vector<std::string
                          HumanBytes(store->bytes_before)));
     if (step == steps) break;
     RETURN_IF_ERROR(CompactOnStore(channel, borders[step], borders[step + 1]));
+  }
+  if (borders.front().empty() && borders.back().empty()) {
+    progress(fmt::format("store {} ({}): blob files", store->id, store->address));
+    RETURN_IF_ERROR(RewriteBlobFiles(channel));
   }
   ASSIGN_OR_RETURN(store->bytes_after, EstimateOnStore(channel, borders.front(), borders.back()));
   return absl::OkStatus();

@@ -107,12 +107,12 @@ func TestConfigCheckOfStore(t *testing.T) {
 		}
 	}
 	for toml, want := range map[string]string{
-		`server.grpc-gzip-compression-level = 9`:         "server.grpc-gzip-compression-level has no effect",
-		`raftdb.defaultcf.write-buffer-size = "128MB"`:   "raftdb.defaultcf.write-buffer-size has no effect",
-		`rocksdb.writecf.compression-per-level = ["no"]`: "compression-per-level has no effect",
-		`raftstore.apply-max-batch-size = 256`:           "raftstore.apply-max-batch-size has no effect",
-		`raftstore.raft-store-max-leader-lease = "9s"`:   "is lowered to 895ms",
-		`security.encryption.master-key.key-id = "a"`:    "cannot come from a KMS",
+		`server.grpc-gzip-compression-level = 9`:          "server.grpc-gzip-compression-level has no effect",
+		`raftdb.defaultcf.write-buffer-size = "128MB"`:    "raftdb.defaultcf.write-buffer-size has no effect",
+		`raftdb.defaultcf.compression-per-level = ["no"]`: "compression-per-level has no effect",
+		`raftstore.apply-max-batch-size = 256`:            "raftstore.apply-max-batch-size has no effect",
+		`raftstore.raft-store-max-leader-lease = "9s"`:    "is lowered to 895ms",
+		`security.encryption.master-key.key-id = "a"`:     "cannot come from a KMS",
 	} {
 		if out, err := checkStoreConfig(t, toml); err != nil || !strings.Contains(out, want) {
 			t.Errorf("%s: want a warning %q, got %v: %s", toml, want, err, out)

@@ -78,7 +78,7 @@ struct IteratorOptions {
   // Only Seek and Next are used, and only for keys with the target's prefix (see
   // RocksOptions::write_prefix).  Past those the iterator may end.  Skips files without the prefix.
   bool within_prefix = false;
-  // The caller does not use value(), so values in blob files need not be read.
+  // value() is valid only after LoadValue(), so values in blob files need not be read.
   bool keys_only = false;
 };
 
@@ -98,9 +98,22 @@ class Iterator {
   virtual std::string_view key() const = 0;               // REQUIRES: Valid().
   virtual std::string_view value() const = 0;             // REQUIRES: Valid().
   virtual absl::Status status() const = 0;
-  // With `keys_only`, the sizes of values in blob files are sampled, so only their sum is about
-  // right.  A sample that cannot be read ends the iteration.  REQUIRES: Valid().
+
+  // These three require Valid().
+  // For `keys_only`.  A failure ends the iteration.
+  virtual bool LoadValue() { return true; }
+  // For `keys_only`, going forward.  It reads a sample of the values in blob files, to learn how
+  // well they are compressed.  A failure ends the iteration.
   virtual size_t ApproximateValueSize() { return value().size(); }
+  // As Next, but it may give up among many deleted keys.  After false, the next call must be a
+  // seek.
+  virtual bool TryNext() {
+    Next();
+    return true;
+  }
+
+  // Tells the engine that the caller has stepped over values that a compaction would drop.
+  virtual void NoteExpired(uint64_t values) {}
 };
 
 // What an engine and a snapshot of it have in common.  Thread-safe.
@@ -163,6 +176,8 @@ class CompactionFilterFactory {
   virtual std::unique_ptr<CompactionFilter> NewFilter() = 0;  // nullptr: filter nothing.
   // From when on (Unix seconds) filters drop this value; 0: never.
   virtual uint64_t ExpiresAt(std::string_view key, std::string_view value) const { return 0; }
+  // False if no value of this key ever expires.
+  virtual bool MayExpire(std::string_view key) const { return true; }
 };
 
 // The keys from `begin` up to but not including `end`.

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "lib/base/check.h"
+#include "lib/env/loop_turn.h"
 #include "lib/rpc/connection.h"
 
 namespace tikv::rpc {
@@ -23,6 +24,7 @@ thread_local const Loop* current_loop = nullptr;
 
 void Dispatch(std::span<const epoll_event> events) {
   const WakeLater together;  // The puts of a turn make one round of Raft, not the first of them.
+  LoopTurn turn;
   for (const epoll_event& event : events) {
     auto* source = static_cast<EventSource*>(event.data.ptr);
     if (source != nullptr) source->OnEvents(event.events);

@@ -1,5 +1,7 @@
 #include "server/config/config.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -87,14 +89,23 @@ absl::Status CheckTls(const SecurityConfig& config) {
   return absl::OkStatus();
 }
 
-absl::Status CheckBlobCompression(std::string_view given) {
-  for (const auto& [name, type] : engine::kBlobCompressions) {
+absl::Status CheckCompression(std::string_view family, std::string_view key,
+                              std::string_view given) {
+  for (const auto& [name, type] : engine::kCompressions) {
     if (name == given) return absl::OkStatus();
   }
-  return InvalidArgument(
-      "rocksdb.defaultcf.titan.blob-file-compression = \"{}\": expected no, snappy, lz4, lz4hc or "
-      "zstd",
-      given);
+  return InvalidArgument("rocksdb.{}.{} = \"{}\": expected no, snappy, lz4, lz4hc or zstd", family,
+                         key, given);
+}
+
+absl::Status CheckTableCompression(std::string_view family, const RocksCfConfig& config) {
+  const std::vector<std::string>& levels = config.compression_per_level;
+  if (levels.empty() || levels.size() > 7)
+    return InvalidArgument("rocksdb.{}.compression-per-level must have one to seven items", family);
+  for (const std::string& name : levels)
+    RETURN_IF_ERROR(CheckCompression(family, "compression-per-level", CompressionName(name, "no")));
+  return CheckCompression(family, "bottommost-level-compression",
+                          CompressionName(config.bottommost_level_compression, "no"));
 }
 
 absl::Status CheckBlobRunMode(std::string_view given) {
@@ -109,6 +120,7 @@ absl::Status CheckBlobRunMode(std::string_view given) {
 
 // RocksDB takes this for granted.
 absl::Status CheckFamily(std::string_view family, const RocksCfConfig& config) {
+  RETURN_IF_ERROR(CheckTableCompression(family, config));
   if (const uint64_t bytes = config.target_file_size_base.bytes; bytes != 0 && bytes < 4 << 10) {
     return InvalidArgument(
         "rocksdb.{}.target-file-size-base must be at least 4KiB, or 0 to follow the disk's size",
@@ -243,6 +255,12 @@ void CoprocessorConfig::Visit(config::Visitor& v) {
   v.Field("default-week-format", default_week_format, {.online = true, .max = 7});
 }
 
+std::string CompressionName(const std::string& given, std::string_view if_disabled) {
+  const std::string name = absl::AsciiStrToLower(absl::StripAsciiWhitespace(given));
+  if (name == "bzip2") return "bz2";
+  return name == "disable" ? std::string(if_disabled) : name;
+}
+
 void RocksCfConfig::Visit(config::Visitor& v) {
   v.Field("write-buffer-size", write_buffer_size, {.online = true, .min = 64 << 10});
   v.Field("max-write-buffer-number", max_write_buffer_number,
@@ -254,6 +272,14 @@ void RocksCfConfig::Visit(config::Visitor& v) {
   v.Field("level0-slowdown-writes-trigger", level0_slowdown_writes_trigger, kFiles);
   v.Field("level0-stop-writes-trigger", level0_stop_writes_trigger, kFiles);
   v.Field("disable-auto-compactions", disable_auto_compactions, kOnline);
+  v.Field("compression-per-level", compression_per_level);
+  v.Field("bottommost-level-compression", bottommost_level_compression);
+  v.Field("bottommost-zstd-compression-dict-size", bottommost_zstd_compression_dict_size,
+          {.max = 16 << 20});
+  v.Field("bottommost-zstd-compression-sample-size", bottommost_zstd_compression_sample_size,
+          {.max = 256 << 20});
+  v.Field("ttl", ttl, kOnline);
+  v.Field("periodic-compaction-seconds", periodic_compaction_seconds, kOnline);
 }
 
 void DefaultCfConfig::Titan::Visit(config::Visitor& v) {
@@ -275,6 +301,7 @@ void RocksConfig::Visit(config::Visitor& v) {
   v.Field("max-open-files", max_open_files, {.online = true, .min = -1, .max = 1 << 20});
   v.Field("max-total-wal-size", max_total_wal_size, {.online = true, .min = 1 << 20});
   v.Field("rate-bytes-per-sec", rate_bytes_per_sec, kOnline);
+  v.Field("memtable", memtable, {.one_of = {"btree", "skiplist"}});
   v.Section("titan", titan);
   v.Section("defaultcf", defaultcf);
   v.Section("lockcf", lockcf);
@@ -365,8 +392,11 @@ void QuotaConfig::Visit(config::Visitor& v) {
 void ResourceControlConfig::Visit(config::Visitor& v) { v.Field("enabled", enabled); }
 
 NodeConfig::NodeConfig() {
-  rocksdb.lockcf.max_bytes_for_level_base = Size::MiB(128);
-  rocksdb.raftcf.max_bytes_for_level_base = Size::MiB(128);
+  for (RocksCfConfig* short_lived : {&rocksdb.lockcf, &rocksdb.raftcf}) {
+    short_lived->max_bytes_for_level_base = Size::MiB(128);
+    short_lived->compression_per_level.assign(7, "no");
+    short_lived->bottommost_level_compression = "disable";
+  }
   rocksdb.raftcf.write_buffer_size = Size::MiB(8);
 }
 
@@ -452,7 +482,8 @@ absl::Status NodeConfig::Validate() const {
   }
   RETURN_IF_ERROR(
       Annotate(copr::ParseSqlMode(coprocessor.sql_mode).status(), "coprocessor.sql-mode"));
-  RETURN_IF_ERROR(CheckBlobCompression(rocksdb.defaultcf.titan.blob_file_compression));
+  RETURN_IF_ERROR(CheckCompression("defaultcf", "titan.blob-file-compression",
+                                   rocksdb.defaultcf.titan.blob_file_compression));
   RETURN_IF_ERROR(CheckBlobRunMode(rocksdb.defaultcf.titan.blob_run_mode));
   RETURN_IF_ERROR(CheckFamily("defaultcf", rocksdb.defaultcf));
   RETURN_IF_ERROR(CheckFamily("lockcf", rocksdb.lockcf));

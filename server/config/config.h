@@ -164,6 +164,9 @@ struct CoprocessorConfig {
   void Visit(config::Visitor& v);
 };
 
+// The engine's name for a compression of table files, from any of TiKV's spellings.
+std::string CompressionName(const std::string& given, std::string_view if_disabled);
+
 // [rocksdb.defaultcf] and its siblings.
 struct RocksCfConfig {
   Size write_buffer_size = Size::MiB(32);
@@ -175,6 +178,11 @@ struct RocksCfConfig {
   uint32_t level0_slowdown_writes_trigger = 20;
   uint32_t level0_stop_writes_trigger = 36;
   bool disable_auto_compactions = false;
+  std::vector<std::string> compression_per_level = std::vector<std::string>(7, "lz4");
+  std::string bottommost_level_compression = "zstd";
+  uint32_t bottommost_zstd_compression_dict_size = 16 << 10;
+  uint32_t bottommost_zstd_compression_sample_size = 256 << 10;
+  Duration ttl{0}, periodic_compaction_seconds{0};
   void Visit(config::Visitor& v);
 };
 
@@ -182,7 +190,7 @@ struct RocksCfConfig {
 struct DefaultCfConfig : RocksCfConfig {
   struct Titan {
     Size min_blob_size = Size::KiB(2);
-    std::string blob_file_compression = "lz4";
+    std::string blob_file_compression = "zstd";
     double discardable_ratio = 0.25;
     std::string blob_run_mode = "normal";
     void Visit(config::Visitor& v);
@@ -192,10 +200,11 @@ struct DefaultCfConfig : RocksCfConfig {
 
 // [rocksdb].
 struct RocksConfig {
-  uint32_t max_background_jobs = 2;
+  uint32_t max_background_jobs = 3;
   int32_t max_open_files = 4096;  // -1: as many as there is room for.
   Size max_total_wal_size = Size::GiB(1);
   Size rate_bytes_per_sec;
+  std::string memtable = "btree";
   struct Titan {
     bool enabled = true;
     void Visit(config::Visitor& v);

@@ -228,12 +228,30 @@ std::vector<KeyRule> WorkingStorageKeys() {
             "number of level 0 files at which writes are stopped"),
       Works("rocksdb.{default,lock,write,raft}cf.disable-auto-compactions",
             "disable RocksDB's automatic compactions"),
+      Works("rocksdb.{default,lock,write,raft}cf.compression-per-level",
+            "[compression](../operate/disk-space.md) of level 0 and of each level in use below it: "
+            "no, snappy, lz4, lz4hc or zstd; the last item repeats"),
+      Works("rocksdb.{default,lock,write,raft}cf.bottommost-level-compression",
+            "compression of the last level, and of moved and restored data; `disable`: as in "
+            "`compression-per-level`"),
+      Works("rocksdb.{default,lock,write,raft}cf.bottommost-zstd-compression-dict-size",
+            "bytes of the zstd dictionary in each such file; 0: none"),
+      Works("rocksdb.{default,lock,write,raft}cf.bottommost-zstd-compression-sample-size",
+            "bytes of data from which a dictionary is made"),
+      Works("rocksdb.{default,lock,write,raft}cf.ttl",
+            "age at which a file above the last level is compacted; `0s`: never"),
+      Works("rocksdb.{default,lock,write,raft}cf.periodic-compaction-seconds",
+            "age at which any table file is rewritten; `0s`: never"),
+      Works(
+          "rocksdb.memtable",
+          "`btree`, or `skiplist` for RocksDB's own, which takes more CPU; the files are the same"),
       Works("rocksdb.titan.enabled",
             "keep [large values](../operate/large-values.md) in blob files, on a disk of at least "
             "10GiB"),
       Works("rocksdb.defaultcf.titan.min-blob-size", "smallest value that goes to a blob file"),
       Works("rocksdb.defaultcf.titan.blob-run-mode",
-            "`read-only` and `fallback` act like `rocksdb.titan.enabled = false`"),
+            "`read-only` writes no new blob files; `fallback` also moves all values back into "
+            "table files"),
       Works("rocksdb.defaultcf.titan.blob-file-compression",
             "compression of each value in a blob file: no, snappy, lz4, lz4hc or zstd"),
       Works("rocksdb.defaultcf.titan.discardable-ratio",

@@ -234,16 +234,14 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
   "{disable-block-cache,cache-index-and-filter-blocks,pin-l0-filter-and-index-blocks,"          \
   "use-bloom-filter,optimize-filters-for-hits,optimize-filters-for-memory,whole-key-filtering," \
   "bloom-filter-bits-per-key,block-based-bloom-filter,ribbon-filter-above-level,"               \
-  "read-amp-bytes-per-bit,compression-per-level,bottommost-level-compression,"                  \
-  "bottommost-zstd-compression-dict-size,bottommost-zstd-compression-sample-size,"              \
+  "read-amp-bytes-per-bit,"                                                                     \
   "write-buffer-limit,min-write-buffer-number-to-merge,max-compaction-bytes,compaction-pri,"    \
   "dynamic-level-bytes,num-levels,max-bytes-for-level-multiplier,compaction-style,"             \
   "disable-write-stall,soft-pending-compaction-bytes-limit,"                                    \
   "hard-pending-compaction-bytes-limit,force-consistency-checks,prop-size-index-distance,"      \
   "prop-keys-index-distance,enable-doubly-skiplist,enable-compaction-guard,"                    \
   "compaction-guard-min-output-file-size,compaction-guard-max-output-file-size,"                \
-  "prepopulate-block-cache,format-version,checksum,max-compactions,ttl,"                        \
-  "periodic-compaction-seconds}"
+  "prepopulate-block-cache,format-version,checksum,max-compactions}"
 
 std::vector<KeyRule> IneffectiveRocksKeys() {
   return {
@@ -277,7 +275,9 @@ std::vector<KeyRule> IneffectiveRocksKeys() {
       NoEffect("raftdb.defaultcf.{block-size,block-cache-size,write-buffer-size,"
                "max-write-buffer-number,max-bytes-for-level-base,target-file-size-base,"
                "level0-file-num-compaction-trigger,level0-slowdown-writes-trigger,"
-               "level0-stop-writes-trigger,disable-auto-compactions}",
+               "level0-stop-writes-trigger,disable-auto-compactions,compression-per-level,"
+               "bottommost-level-compression,bottommost-zstd-compression-dict-size,"
+               "bottommost-zstd-compression-sample-size,ttl,periodic-compaction-seconds}",
                kNoRaftDb),
       NoEffect("raftdb.defaultcf." CF_OPTIONS, kNoRaftDb),
   };

@@ -33,6 +33,15 @@ Duration SafeLease(const RaftstoreSection& c) {
   return election - c.raft_base_tick_interval / 20;
 }
 
+bool AsksForSlowCompression(const RocksCfConfig* cf) {
+  const auto slow = [](const std::string& given) {
+    const std::string name = CompressionName(given, "no");
+    return name == "zlib" || name == "bz2";
+  };
+  return slow(cf->bottommost_level_compression) ||
+         std::ranges::any_of(cf->compression_per_level, slow);
+}
+
 Size DefaultMemtableSize(const MachineLimits& machine) {
   return {std::clamp(std::bit_floor(machine.memory_bytes / 200),
                      RocksCfConfig().write_buffer_size.bytes, Size::MiB(256).bytes)};
@@ -148,6 +157,15 @@ std::vector<std::string> NodeConfig::Adjustments() const {
       name == "zlib" || name == "bz2") {
     out.push_back(fmt::format(
         "rocksdb.defaultcf.titan.blob-file-compression = {} is replaced by zstd", name));
+  }
+  if (rocksdb.max_background_jobs < 3) {
+    out.push_back(
+        "rocksdb.max-background-jobs is raised to 3, so that a long compaction cannot stop writes");
+  }
+  if (std::ranges::any_of(std::array<const RocksCfConfig*, 4>{&rocksdb.defaultcf, &rocksdb.lockcf,
+                                                              &rocksdb.writecf, &rocksdb.raftcf},
+                          AsksForSlowCompression)) {
+    out.push_back("zlib and bzip2 are replaced by zstd in table files");
   }
   if (!security.ca_path.empty() && security.cert_path.empty()) {
     out.push_back(

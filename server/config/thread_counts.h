@@ -12,7 +12,7 @@ struct ThreadCounts {
   uint64_t read_pool = 2;      // readpool.unified.max-thread-count
   uint64_t raft_shards = 1;    // raftstore.store-pool-size
   uint64_t apply_workers = 1;  // raftstore.apply-pool-size
-  uint64_t rocksdb_jobs = 2;   // rocksdb.max-background-jobs
+  uint64_t rocksdb_jobs = 3;   // rocksdb.max-background-jobs
   uint64_t background = 2;     // server.background-thread-count
   uint64_t importers = 4;      // import.num-threads
 

@@ -93,6 +93,8 @@ void DiskMonitor::Check() {
   const std::vector<WatchedDisk> disks = Measure();
   const bool changed = !disks.empty() && SetUsage(std::ranges::max(disks, {}, &WatchedDisk::usage));
   room_to_reclaim_ = std::ranges::all_of(disks, &WatchedDisk::HasRoomToReclaim);
+  if (const auto data = std::ranges::find(disks, "data", &WatchedDisk::name); data != disks.end())
+    bytes_until_full_ = data->available - std::min(data->available, data->reserve);
   on_check_(changed);
   // A disk near its reserve fills within a second.
   const bool near = std::ranges::any_of(

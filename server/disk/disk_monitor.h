@@ -80,6 +80,7 @@ class DiskMonitor {
   disk_usage::DiskUsage usage() const { return usage_; }
   bool full() const { return usage_ != disk_usage::Normal; }
   bool has_room_to_reclaim() const { return room_to_reclaim_; }
+  uint64_t bytes_until_full() const { return bytes_until_full_; }  // On the data disk.
 
  private:
   void Check();
@@ -89,6 +90,7 @@ class DiskMonitor {
   std::function<void(bool)> on_check_;
   std::atomic<disk_usage::DiskUsage> usage_{disk_usage::Normal};
   std::atomic<bool> room_to_reclaim_{true};
+  std::atomic<uint64_t> bytes_until_full_{UINT64_MAX};
 };
 
 }  // namespace tikv::server

@@ -21,8 +21,8 @@ Duration SpaceReclaimer::Step() {
   constexpr Duration kLongestRest = std::chrono::minutes(1);
   if (deps_.interval() == Duration(0) || !deps_.has_room()) return std::chrono::seconds(1);
   const MonotonicTime begin = deps_.clock->Now();
-  absl::StatusOr<engine::ReclaimStep> step =
-      deps_.engine->ReclaimSpace(static_cast<uint64_t>(deps_.clock->Wall().seconds()));
+  absl::StatusOr<engine::ReclaimStep> step = deps_.engine->ReclaimSpace(
+      static_cast<uint64_t>(deps_.clock->Wall().seconds()), deps_.bytes_until_full());
   if (!step.ok()) {
     // Unavailable: the store is stopping and has ended the compaction.
     if (!absl::IsUnavailable(step.status())) {
@@ -33,8 +33,9 @@ Duration SpaceReclaimer::Step() {
   const Duration took = deps_.clock->Now() - begin;
   seconds_.With({step->compacted ? "compact" : "initial_evaluation"}).Observe(took);
   if (!step->changed.empty()) deps_.on_shrunk(std::move(step->changed));
-  const Duration rest =
-      step->compacted && !step->idle ? std::min(2 * took, kLongestRest) : Duration(0);
+  const Duration rest = step->compacted && !step->idle && !step->urgent
+                            ? std::min(2 * took, kLongestRest)
+                            : Duration(0);
   return step->more ? rest : std::max(rest, deps_.interval());
 }
 

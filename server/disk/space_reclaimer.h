@@ -23,10 +23,12 @@ struct SpaceReclaimerDependencies {
   // These run on `compactions`.
   std::function<Duration()> interval;  // Between two passes; 0: none runs.
   std::function<bool()> has_room;      // Whether the disk can take a compaction's output.
+  std::function<uint64_t()> bytes_until_full;
   std::function<void(std::vector<engine::KeyRange>)> on_shrunk;
 };
 
-// One step runs at a time.  On a store that takes writes, it rests twice as long as it compacted.
+// One step runs at a time.  On a store that takes writes, it rests twice as long as it compacted,
+// unless the engine calls the work urgent.
 class SpaceReclaimer {
  public:
   explicit SpaceReclaimer(SpaceReclaimerDependencies deps);

@@ -4,7 +4,7 @@
 
 namespace tikv::server {
 
-TtlChecker::TtlChecker(engine::KvEngine* engine, std::function<uint64_t()> count_regions,
+TtlChecker::TtlChecker(engine::RocksKvEngine* engine, std::function<uint64_t()> count_regions,
                        Clock* clock, Executor* timers, TaskRunner* background, log::Logger log,
                        metrics::Registry* registry)
     : engine_(engine),
@@ -16,9 +16,10 @@ TtlChecker::TtlChecker(engine::KvEngine* engine, std::function<uint64_t()> count
       interval_gauge_(registry->AddGauge("tikv_ttl_checker_poll_interval",
                                          "Interval between TTL checks, in milliseconds.")),
       checked_regions_(registry->AddGauge("tikv_ttl_checker_processed_regions",
-                                          "Regions compacted by the last TTL check.")),
+                                          "Regions covered by the last TTL check.")),
       actions_(registry->AddCounterFamily("tikv_ttl_checker_actions",
-                                          "TTL checks, by action taken.", {"type"})),
+                                          "Files that TTL checks have looked at, by action taken.",
+                                          {"type"})),
       seconds_(registry->AddHistogram("tikv_ttl_checker_compact_duration",
                                       "Duration of the TTL checker's compactions.",
                                       metrics::ExponentialBounds(0.00001, 2, 26))) {}
@@ -36,26 +37,35 @@ void TtlChecker::Wait() {
   timers_->Cancel(timer_);
   if (interval_ == Duration::zero()) return;
   timer_ = timers_->PostAfter(interval_, [this] {
-    if (!rewriting_.exchange(true)) {
+    if (!sweeping_.exchange(true)) {
       background_->Post([this] {
-        Rewrite();
-        rewriting_ = false;
+        Continue(engine_->NewExpirySweep(static_cast<uint64_t>(clock_->Wall().seconds())));
       });
     }
     Wait();
   });
 }
 
-void TtlChecker::Rewrite() {
-  const MonotonicTime begun = clock_->Now();
-  const absl::Status status = engine_->CompactRange(engine::Cf::kDefault, "", "");
-  if (!status.ok()) {
-    LOG_WARN(log_, "expired values could not be dropped", {"error", status});
-    return actions_.With({"error"}).Add();
+void TtlChecker::Continue(std::unique_ptr<engine::ExpirySweep> sweep) {
+  if (sweep->done()) {
+    checked_regions_.Set(static_cast<double>(count_regions_()));
+    sweeping_ = false;
+    return;
   }
-  seconds_.Observe(clock_->Now() - begun);
-  checked_regions_.Set(static_cast<double>(count_regions_()));
-  actions_.With({"compact"}).Add();
+  const MonotonicTime begun = clock_->Now();
+  const absl::StatusOr<bool> compacted = sweep->Step();
+  if (!compacted.ok()) {
+    LOG_WARN(log_, "expired values could not be dropped", {"error", compacted.status()});
+    actions_.With({"error"}).Add();
+    if (!absl::IsDataLoss(compacted.status())) {  // Only damage is a matter of one file.
+      sweeping_ = false;
+      return;
+    }
+  } else {
+    if (*compacted) seconds_.Observe(clock_->Now() - begun);
+    actions_.With({*compacted ? "compact" : "skip"}).Add();
+  }
+  background_->Post([this, sweep = std::move(sweep)]() mutable { Continue(std::move(sweep)); });
 }
 
 }  // namespace tikv::server

@@ -1,10 +1,10 @@
-// TtlChecker: has data rewritten by the clock, so that raw values that have expired go.
+// TtlChecker: purges the expired raw values that are too sparse for the space reclaimer.
 #pragma once
 
 #include <atomic>
 #include <functional>
 
-#include "lib/engine/engine.h"
+#include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/log/logger.h"
@@ -12,11 +12,11 @@
 
 namespace tikv::server {
 
-// Compactions drop what expired; what nothing rewrites by itself is rewritten this often.  Lives on
+// Runs an ExpirySweep at an interval.  Other work of `background` runs between its files.  Lives on
 // `timers`; both runners are stopped before it goes, and all else outlives it.
 class TtlChecker {
  public:
-  TtlChecker(engine::KvEngine* engine, std::function<uint64_t()> count_regions, Clock* clock,
+  TtlChecker(engine::RocksKvEngine* engine, std::function<uint64_t()> count_regions, Clock* clock,
              Executor* timers, TaskRunner* background, log::Logger log,
              metrics::Registry* registry);
 
@@ -25,9 +25,9 @@ class TtlChecker {
 
  private:
   void Wait();
-  void Rewrite();
+  void Continue(std::unique_ptr<engine::ExpirySweep> sweep);
 
-  engine::KvEngine* const engine_;
+  engine::RocksKvEngine* const engine_;
   const std::function<uint64_t()> count_regions_;
   Clock* const clock_;
   Executor* const timers_;
@@ -35,7 +35,7 @@ class TtlChecker {
   log::Logger log_;
   Duration interval_{};  // On `timers`, as the next.
   TimerId timer_ = TimerId::kNone;
-  std::atomic<bool> rewriting_{false};  // It may take longer than the interval.
+  std::atomic<bool> sweeping_{false};  // It may take longer than the interval.
 
   metrics::Gauge& interval_gauge_;
   metrics::Gauge& checked_regions_;

@@ -34,6 +34,14 @@ engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory,
   out.level0_slowdown_trigger = static_cast<int>(config.level0_slowdown_writes_trigger);
   out.level0_stop_trigger = static_cast<int>(config.level0_stop_writes_trigger);
   out.disable_auto_compactions = config.disable_auto_compactions;
+  out.level_compression.clear();
+  for (const std::string& name : config.compression_per_level)
+    out.level_compression.push_back(CompressionName(name, "no"));
+  out.bottom_compression = CompressionName(config.bottommost_level_compression, "");
+  out.dictionary_bytes = config.bottommost_zstd_compression_dict_size;
+  out.dictionary_sample_bytes = config.bottommost_zstd_compression_sample_size;
+  out.upper_file_lifetime = std::chrono::ceil<std::chrono::seconds>(config.ttl);
+  out.file_lifetime = std::chrono::ceil<std::chrono::seconds>(config.periodic_compaction_seconds);
   return out;
 }
 
@@ -87,12 +95,14 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
   out.dir = JoinPath(config.storage.data_dir, "db");
   out.block_cache_bytes = BlockCacheBytes(config.storage.block_cache.capacity, memory);
   out.row_cache_ratio = config.storage.block_cache.row_ratio;
-  out.background_threads = static_cast<int>(config.rocksdb.max_background_jobs);
+  // One flushes, and a manual compaction can take another for hours.  Level 0 needs the third.
+  out.background_threads = std::max(static_cast<int>(config.rocksdb.max_background_jobs), 3);
   out.max_open_files = static_cast<int>(config.open_file_shares().table_files);
   out.max_wal_bytes = config.rocksdb.max_total_wal_size.bytes;
   out.compaction_bytes_per_sec = config.rocksdb.rate_bytes_per_sec.bytes;
   const auto set = [&](engine::Cf cf, const RocksCfConfig& from) {
     out.cf[static_cast<size_t>(cf)] = CfOptionsOf(from, memory, disk);
+    out.cf[static_cast<size_t>(cf)].skip_list = config.rocksdb.memtable == "skiplist";
   };
   set(engine::Cf::kDefault, config.rocksdb.defaultcf);
   set(engine::Cf::kLock, config.rocksdb.lockcf);
@@ -103,7 +113,8 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
   out.blobs = {.enabled = config.rocksdb.titan.enabled && writes_blobs,
                .min_value_bytes = titan.min_blob_size.bytes,
                .compression = titan.blob_file_compression,
-               .garbage_ratio = titan.discardable_ratio};
+               .garbage_ratio = titan.discardable_ratio,
+               .drain = titan.blob_run_mode == "fallback" || titan.blob_run_mode == "kFallback"};
   if (disk != 0) {
     FitDefaultsToDisk(config, disk, &out);
     FitToDisk(disk, &out);

@@ -85,6 +85,7 @@ absl::Status Engines::OpenKv() {
   if (process.config.api() == ApiVersion::kV1) options.default_summarizer = NewRawKeySummarizer;
   options.write_prefix = VersionPrefixSize;
   options.tolerate_damage = true;
+  options.share_snapshots = true;
   options.free_bytes = [this, dir = options.dir] {
     const auto space = process.files.Space(dir);
     return space.ok() ? space->available : UINT64_MAX;

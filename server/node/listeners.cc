@@ -153,7 +153,8 @@ void Listeners::RegisterGrpc() {
   debug_.emplace(DebugDependencies{
       engines_.kv.get(), replication_.regions.get(), &threads_.background, &threads_.compactions,
       replication_.identity.store, replication_.identity.cluster, replication_.identity.api,
-      [this] { return process_.metrics.Text(); }});
+      [this] { return process_.metrics.Text(); },
+      [this] { return engines_.kv->RewriteBlobFiles(); }});
   debug_->Register(server_.get());
   RegisterModifyConfig(server_.get(), &process_.live_config, &threads_.background);
   diagnostics_.emplace(&process_.files, &threads_.background,

@@ -73,7 +73,9 @@ absl::Status Node::Start(std::string arguments, const std::function<bool()>& int
   RETURN_IF_ERROR(replication_.StartRegions());
   RETURN_IF_ERROR(Serve(std::move(arguments)));
   serving_ = true;
-  replication_.StartReporting(&apis_.reads->flow());
+  replication_.StartReporting(&apis_.reads->flow(),
+                              std::bind_front(&StorageApis::ReportHistory, &apis_));
+  process_.AddCollector(std::bind_front(&StorageApis::CollectHistory, &apis_));
   listeners_.SetServing(true);
   threads_.completions.PostAfter(std::chrono::seconds(3),
                                  [this] { DropStartMemory(&process_.files); });

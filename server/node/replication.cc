@@ -151,6 +151,7 @@ void Replication::StartSpaceReclaimer() {
       .interval =
           [this] { return process.live_config.Get()->raftstore.region_compact_check_interval; },
       .has_room = [this] { return engines.disks->has_room_to_reclaim(); },
+      .bytes_until_full = [this] { return engines.disks->bytes_until_full(); },
       .on_shrunk = std::bind_front(&RaftStore::OnDataShrunk, regions.get())});
   space_reclaimer->Start();
 }
@@ -189,7 +190,9 @@ void Replication::StartDamageRepair() {
   damage_repair->Start();
 }
 
-void Replication::StartReporting(const ReadFlow* reads) {
+void Replication::StartReporting(const ReadFlow* reads,
+                                 std::function<void(pdpb::StoreStats*)> add_history) {
+  add_history_ = std::move(add_history);
   reads_ = reads;
   reporter->Start();
   threads.pd.Post([this] { ThrottleSnapshots(0); });
@@ -230,6 +233,7 @@ void Replication::AddLoad(pdpb::StoreStats* stats) {
   ReportSplitLimits(RaftStoreConfigOf(*process.live_config.Get(), process.memory_limit), stats);
   ReportSnapshotRate(regions->snapshot_rate(), stats);
   ReportDisks(engines.disks->Measure(), stats);
+  add_history_(stats);
 }
 
 void Replication::OnRemoved() {

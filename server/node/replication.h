@@ -33,7 +33,8 @@ struct Replication {
   absl::Status Identify();
   absl::Status StartRegions();
   // Registers the store with PD and begins its heartbeats.  `reads` must outlive the threads.
-  void StartReporting(const ReadFlow* reads);
+  // `add_history` runs for each heartbeat, on PD's strand.
+  void StartReporting(const ReadFlow* reads, std::function<void(pdpb::StoreStats*)> add_history);
 
   // Thread-safe.  REQUIRES: StartRegions has succeeded.
   int32_t SlowScore() const;
@@ -69,6 +70,7 @@ struct Replication {
   void LeaveCluster(const absl::Status& why);
 
   const ReadFlow* reads_ = nullptr;
+  std::function<void(pdpb::StoreStats*)> add_history_;
   StoreLoad load_;
   SnapshotThrottle throttle_;
   std::atomic<bool> removed_{false};

@@ -110,4 +110,26 @@ void StorageApis::DropWaiters() {
   transactions->feed.Shutdown();
 }
 
+// The protocol has no fields for these, so they travel as named numbers.
+void StorageApis::ReportHistory(pdpb::StoreStats* stats) {
+  const auto add = [stats](std::string name, uint64_t value) {
+    if (value == 0) return;
+    pdpb::RecordPair* pair = stats->add_op_latencies();
+    pair->set_key(std::move(name));
+    pair->set_value(value);
+  };
+  add("versions_without_gc", transactions->gc_worker.versions_without_gc());
+  for (const auto& [region, keys] : reads->skipped_keys().Worst(process.clock.Now()))
+    add(fmt::format("skipped_keys/{}", region.value), keys);
+}
+
+void StorageApis::CollectHistory(metrics::Samples* samples) {
+  for (const auto& [region, keys] : reads->skipped_keys().Worst(process.clock.Now())) {
+    samples->AddGauge(
+        "tikv_storage_skipped_deleted_keys",
+        "Deleted keys that scans stepped over in a minute, for the five worst regions.",
+        {{"region_id", std::to_string(region.value)}}, static_cast<double>(keys));
+  }
+}
+
 }  // namespace tikv::server

@@ -21,6 +21,9 @@ struct StorageApis {
   void ResizeReadPool(const NodeConfig& config);
   // Drops the requests that wait for a thread that has been stopped.  Also without Start.
   void DropWaiters();
+  // What old versions cost, for PD's list of stores and as metrics.  Thread-safe, after Start.
+  void ReportHistory(pdpb::StoreStats* stats);
+  void CollectHistory(metrics::Samples* samples);
 
   Process& process;
   Threads& threads;

@@ -38,6 +38,14 @@ std::unique_ptr<engine::Iterator> RegionView::NewIterator(
   return reader_->NewIterator(cf, std::move(options));
 }
 
+std::unique_ptr<engine::Iterator> RegionView::NewKeyIterator(
+    engine::Cf cf, std::string_view lower, std::string_view upper,
+    const engine::ReadOptions& read) const {
+  engine::IteratorOptions options = Bounded(lower, upper, read);
+  options.keys_only = true;
+  return reader_->NewIterator(cf, std::move(options));
+}
+
 std::unique_ptr<engine::Iterator> RegionView::NewVersionIterator(
     std::string_view lower, std::string_view upper, const engine::ReadOptions& read) const {
   engine::IteratorOptions options = Bounded(lower, upper, read);

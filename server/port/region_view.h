@@ -93,6 +93,10 @@ class RegionView {
       engine::Cf cf, std::string_view lower, std::string_view upper,
       const engine::ReadOptions& options = {},
       const engine::SummaryFilter* needs_file = nullptr) const;
+  // The same, but values must be asked for (keys_only).
+  std::unique_ptr<engine::Iterator> NewKeyIterator(engine::Cf cf, std::string_view lower,
+                                                   std::string_view upper,
+                                                   const engine::ReadOptions& options) const;
   // The same over the write family, for the versions of one key at a time (within_prefix).
   std::unique_ptr<engine::Iterator> NewVersionIterator(std::string_view lower,
                                                        std::string_view upper,

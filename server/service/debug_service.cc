@@ -54,6 +54,12 @@ absl::StatusOr<debugpb::GetResponse> ReadOneKey(const DebugDependencies& deps,
 absl::StatusOr<debugpb::CompactResponse> CompactKeys(const DebugDependencies& deps,
                                                      const debugpb::CompactRequest& request) {
   RETURN_IF_ERROR(RequireKv(request.db()));
+  if (request.cf() == "blobs") {  // Ours, for tikv-ctl compact.
+    if (!request.from_key().empty() || !request.to_key().empty())
+      return InvalidArgument("blob files can only be rewritten for all keys");
+    if (deps.rewrite_blob_files) RETURN_IF_ERROR(deps.rewrite_blob_files());
+    return debugpb::CompactResponse();
+  }
   ASSIGN_OR_RETURN(const engine::Cf cf, FindCf(request.cf()));
   RETURN_IF_ERROR(deps.engine->CompactRange(cf, request.from_key(), request.to_key()));
   return debugpb::CompactResponse();

@@ -25,7 +25,8 @@ struct DebugDependencies {
   StoreId store;
   ClusterId cluster;
   ApiVersion api = ApiVersion::kV1;
-  std::function<std::string()> metrics;  // Prometheus text.
+  std::function<std::string()> metrics;              // Prometheus text.
+  std::function<absl::Status()> rewrite_blob_files;  // Empty if the engine has none.
 };
 
 // Errors are plain gRPC statuses (NOT_FOUND, INVALID_ARGUMENT), as its callers do not retry.  Must

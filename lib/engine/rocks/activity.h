@@ -91,6 +91,8 @@ class Activity final : public rocksdb::EventListener {
 
   Recent get, seek, write, wal_sync, read_bytes, written_bytes;
   Recent file_read, wal_write;
+  // Deleted and expired entries that reads have stepped over, in runs of hundreds or more.
+  std::atomic<uint64_t> dead_entries_read{0};
 
  private:
   void Count(std::string_view what, const std::string& family, uint64_t times = 1);

@@ -44,6 +44,12 @@ uint64_t BlobFileNumber(std::string_view path) {
   return LeadingNumber(path.substr(path.rfind('/') + 1));
 }
 
+std::string BlobIndex::SeekKey(std::string_view key) {
+  std::string internal(key);
+  PutLittle64(&internal, UINT64_MAX << 8 | kEntryType);
+  return internal;
+}
+
 std::optional<BlobIndex> BlobIndex::Decode(std::string_view* in) {
   constexpr uint64_t kPlainBlob = 1;
   if (GetVarint(in) != kPlainBlob) return std::nullopt;
@@ -57,8 +63,10 @@ absl::StatusOr<BlobFile> BlobFile::Open(rocksdb::Env* env, const std::string& di
                                         uint64_t number) {
   const std::string path = dir + "/" + BlobFileName(number);
   BlobFile blobs;
-  RETURN_IF_ERROR(FromRocks(env->GetFileSize(path, &blobs.size_), "open " + path));
-  RETURN_IF_ERROR(FromRocks(env->NewRandomAccessFile(path, &blobs.file_, {}), "open " + path));
+  rocksdb::Status s = env->GetFileSize(path, &blobs.size_);
+  if (s.ok()) s = env->NewRandomAccessFile(path, &blobs.file_, {});
+  if (s.IsPathNotFound() || s.IsCorruption()) return BlobFile();
+  RETURN_IF_ERROR(FromRocks(s, "open " + path));
   return blobs;
 }
 
@@ -108,6 +116,7 @@ uint64_t BlobFile::FindRecord(uint64_t from) const {
 
 std::string BlobFile::Read(uint64_t offset, uint64_t bytes) const {
   std::string buffer(std::min(bytes, size_ - std::min(offset, size_)), '\0');
+  if (buffer.empty()) return buffer;
   rocksdb::Slice read;
   return file_->Read(offset, buffer.size(), &read, buffer.data()).ok() ? read.ToString() : "";
 }

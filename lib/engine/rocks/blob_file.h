@@ -30,6 +30,9 @@ struct BlobIndex {
   uint64_t offset = 0, size = 0;  // Of the stored value.
   char compression = 0;           // 0: none.
 
+  static constexpr char kEntryType = 0x11;  // In a table file.
+  // Takes an iterator over a table file to the key's newest entry.
+  static std::string SeekKey(std::string_view key);
   // Consumes one from the front of `in`.
   static std::optional<BlobIndex> Decode(std::string_view* in);
 };
@@ -45,6 +48,7 @@ class BlobFile {
     uint64_t end = 0;
   };
 
+  // A missing file reads as an empty one.
   static absl::StatusOr<BlobFile> Open(rocksdb::Env* env, const std::string& dir, uint64_t number);
 
   uint64_t size() const { return size_; }

@@ -89,7 +89,7 @@ TEST_F(BlobFilesTest, ALoadWritesEachValueOnceIntoFilesOfTheTargetSize) {
 }
 
 TEST_F(BlobFilesTest, EstimatesCountValuesBeforeAnyCompression) {
-  for (const auto& [name, type] : kBlobCompressions) {
+  for (const auto& [name, type] : kCompressions) {
     options_.blobs.compression = name;
     Reopen();
     for (int i = 0; i < 100; ++i) Put(i, i < 50 ? Large(i, 8'000) : std::string(8'000, 'x'));
@@ -113,6 +113,42 @@ TEST_F(BlobFilesTest, AScanOfKeysSamplesTheirSizes) {
     scanned += static_cast<double>(it->ApproximateValueSize());
   EXPECT_NEAR(scanned / stored, 1, 0.02);
   EXPECT_LT(Read(), Written() / 4);
+}
+
+TEST_F(BlobFilesTest, AScanOfKeysMissesNoHugeValueAndCountsNoOverwrittenOne) {
+  cf_options().disable_auto_compactions = true;
+  Reopen();
+  Put(2'001, Large(0, 8 << 20));
+  double stored = 0, scanned = 0;
+  for (int i = 0; i < 4 * kBlobs; ++i) {
+    const size_t bytes = i % 1'000 == 777 ? 2 << 20 : i % 2 * 2'048;
+    Put(i, Large(i, bytes));
+    stored += static_cast<double>(bytes);
+  }
+  ASSERT_TRUE(db_->Flush().ok());
+  const auto it = db_->NewIterator(kCf, {.keys_only = true});
+  for (it->SeekToFirst(); it->Valid(); it->Next())
+    scanned += static_cast<double>(it->ApproximateValueSize());
+  EXPECT_NEAR(scanned / stored, 1, 0.02);
+}
+
+TEST_F(BlobFilesTest, AScanOfKeysLoadsTheValuesThatItAsksFor) {
+  std::vector<std::shared_ptr<const Snapshot>>
+      versions;  // Going backward, RocksDB seeks past many.
+  for (int n = 0; n < 12; ++n) {
+    Put(500, Large(n));
+    versions.push_back(db_->GetSnapshot());
+  }
+  Load();
+  for (const bool reverse : {false, true}) {
+    const auto it = db_->NewIterator(kCf, {.fill_cache = false, .keys_only = true});
+    reverse ? it->SeekToLast() : it->SeekToFirst();
+    for (int n = 0; n < kBlobs; ++n, reverse ? it->Prev() : it->Next()) {
+      const int i = reverse ? kBlobs - 1 - n : n;
+      ASSERT_TRUE(it->Valid() && (i % 10 != 0 || (it->LoadValue() && it->value() == Large(i))));
+    }
+  }
+  EXPECT_NEAR(Read(), 0.2, 0.02);
 }
 
 TEST_F(BlobFilesTest, EstimatesOfPartsOfALargeTable) {
@@ -201,6 +237,29 @@ TEST_F(BlobFilesTest, LittleGarbageMovesNothingUntilTheRatioIsLowered) {
   ASSERT_TRUE(db_->Reconfigure(options_).ok());
   Settle();
   EXPECT_LT(Stored(), 0.9);
+}
+
+TEST_F(BlobFilesTest, LittleGarbageGoesWhenTheDiskNearsFull) {
+  Load();
+  DeleteRange(0, 150);
+  Settle();
+  EXPECT_FALSE(db_->ReclaimSpace(1, /*room=*/1 << 20)->compacted);
+  EXPECT_TRUE(db_->ReclaimSpace(1, /*room=*/400 << 10)->urgent);
+  while (db_->ReclaimSpace(1, /*room=*/0)->more) continue;
+  EXPECT_LT(Stored(), 0.92);
+}
+
+TEST_F(BlobFilesTest, AllCanBeRewrittenOrDrained) {
+  Load();
+  const std::string newest = BlobFiles().back();
+  ASSERT_TRUE(db_->RewriteBlobFiles().ok());
+  EXPECT_NEAR(Written(), 2, 0.3);
+  options_.blobs = {.enabled = false, .drain = true};
+  Reopen();
+  EXPECT_GT(BlobFiles().front(), newest);
+  Settle();
+  EXPECT_EQ(Stat("num-blob-files/default"), 0U);
+  EXPECT_EQ(CountRightValues(), kBlobs);
 }
 
 TEST_F(BlobFilesTest, EveryKindOfDeletionFreesSpace) {
@@ -359,6 +418,19 @@ TEST_F(DamagedBlobsTest, ATruncatedFileCostsAllItsKeys) {
 
 TEST_F(DamagedBlobsTest, AWrongCompressionTypeCostsAllKeysOfTheFile) {
   Overwrite(13, 1);
+  FailAScan();
+  EXPECT_EQ(Repair(), 100);
+}
+
+TEST_F(DamagedBlobsTest, AFileThatIsMissingAtTheStartIsFoundWithoutARead) {
+  std::filesystem::remove(path_);
+  Reopen();
+  EXPECT_EQ(Repair(), 100);
+}
+
+TEST_F(DamagedBlobsTest, AFileThatGoesMissingLaterIsDamageToo) {
+  Reopen();
+  std::filesystem::remove(path_);
   FailAScan();
   EXPECT_EQ(Repair(), 100);
 }

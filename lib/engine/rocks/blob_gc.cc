@@ -29,6 +29,12 @@ struct BlobTotals {
       }
     }
   }
+
+  bool GarbageExceeds(double share) const {
+    return static_cast<double>(garbage) > share * static_cast<double>(bytes);
+  }
+  // With less garbage than this, the store would move fifty bytes for each that it frees.
+  bool CrowdsDisk(uint64_t room) const { return garbage > room / 2 && GarbageExceeds(0.02); }
 };
 
 // A few adjacent table files that refer to blob files up to `last`.  From the lowest level, whose
@@ -54,14 +60,27 @@ absl::StatusOr<bool> BlobGc::Step() {
   Files files;
   db_->GetColumnFamilyMetaData(&files);
   if (!NextTables(files, round_) && RoundIsDue(files)) round_ = PlanRound(files);
+  const BlobTotals totals(files);
+  urgent_ = totals.CrowdsDisk(room_) || totals.GarbageExceeds(garbage_ratio_ + 0.05);
   return Relocate(files, round_);
+}
+
+absl::Status BlobGc::RewriteAll() {
+  std::optional<uint64_t> last;
+  for (uint64_t round = 0;;) {
+    Files files;
+    db_->GetColumnFamilyMetaData(&files);
+    if (files.blob_files.empty()) return absl::OkStatus();
+    if (!last) last = files.blob_files.back().blob_file_number;
+    if (!NextTables(files, round)) round = std::min(*last, PlanRound(files));
+    ASSIGN_OR_RETURN(const bool moved, Relocate(files, round));
+    if (!moved) return absl::OkStatus();
+  }
 }
 
 bool BlobGc::RoundIsDue(const Files& files) const {
   const BlobTotals totals(files);
-  if (static_cast<double>(totals.garbage) > garbage_ratio_ * static_cast<double>(totals.bytes)) {
-    return true;
-  }
+  if (drain_ || totals.GarbageExceeds(garbage_ratio_) || totals.CrowdsDisk(room_)) return true;
   // Each flush with a single large value makes a file.  Rounds merge those, but may themselves
   // leave one for each table file.
   const rocksdb::Options options = db_->GetOptions();

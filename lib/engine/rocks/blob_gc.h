@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "lib/engine/rocks/compactor.h"
+#include "lib/engine/rocks/rocks_engine.h"
 
 namespace tikv::engine {
 
@@ -17,17 +18,25 @@ namespace tikv::engine {
 // This class works in rounds, each of which empties the oldest files.  Their live values take twice
 // their space until the round ends, so a round moves at most a sixteenth of the data.
 //
-// Step must not be called concurrently; set_garbage_ratio is thread-safe.
+// Only Configure is thread-safe.
 class BlobGc {
  public:
   // Both must outlive this object.
   BlobGc(rocksdb::DB* db, Compactor* compactor) : db_(db), compactor_(compactor) {}
 
-  // See RocksBlobOptions.
-  void set_garbage_ratio(double ratio) { garbage_ratio_ = ratio; }
+  void Configure(const RocksBlobOptions& options) {
+    garbage_ratio_ = options.garbage_ratio;
+    drain_ = options.drain;
+  }
+  // See RocksKvEngine::ReclaimSpace.
+  void set_room(uint64_t bytes) { room_ = bytes; }
 
   // Compacts a few table files, and returns true, if a round is under way or due.
   absl::StatusOr<bool> Step();
+  // As of the last step; see ReclaimStep.
+  bool urgent() const { return urgent_; }
+  // Runs rounds until no table file refers to one of the present blob files.
+  absl::Status RewriteAll();
 
  private:
   using Files = rocksdb::ColumnFamilyMetaData;
@@ -41,6 +50,9 @@ class BlobGc {
   rocksdb::DB* const db_;
   Compactor* const compactor_;
   std::atomic<double> garbage_ratio_{1};
+  std::atomic<bool> drain_{false};
+  uint64_t room_ = UINT64_MAX;
+  bool urgent_ = false;
   uint64_t round_ = 0;  // From PlanRound.
 };
 

@@ -24,6 +24,9 @@ class Compactor {
 
   // Rewrites the range's table files in all levels.  An empty key is no bound.
   absl::Status Compact(Cf cf, const KeyRange& range, BlobWork blobs = {});
+  // Rewrites one table file within its level, on this thread.  False if RocksDB has compacted or
+  // moved it meanwhile, or is doing so.
+  absl::StatusOr<bool> Rewrite(Cf cf, const rocksdb::LiveFileMetaData& file);
 
  private:
   rocksdb::DB* const db_;

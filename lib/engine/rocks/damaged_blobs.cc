@@ -3,7 +3,6 @@
 #include <absl/cleanup/cleanup.h>
 #include <rocksdb/sst_file_reader.h>
 
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/blob_file.h"
 #include "lib/engine/rocks/env.h"
@@ -30,12 +29,11 @@ class LostKeySearch {
     rocksdb::SstFileReader reader(OptionsWith(env));
     RETURN_IF_ERROR(FromRocks(reader.Open(path), "read " + path));
     const std::unique_ptr<rocksdb::Iterator> it = reader.NewTableIterator();
-    std::string newest = first_;
-    PutLittle64(&newest, UINT64_MAX << 8 | kBlobIndexType);
-    for (it->Seek(newest); it->Valid(); it->Next()) {
+    for (it->Seek(BlobIndex::SeekKey(first_)); it->Valid(); it->Next()) {
       const std::string_view key = UserKeyOf(ToView(it->key()));
       if (IsPast(key)) break;
-      if (it->key()[key.size()] == kBlobIndexType && IsLost(key, ToView(it->value()))) Add(key);
+      if (it->key()[key.size()] == BlobIndex::kEntryType && IsLost(key, ToView(it->value())))
+        Add(key);
     }
     return FromRocks(it->status(), "read " + path);
   }
@@ -43,8 +41,6 @@ class LostKeySearch {
   const std::optional<KeyRange>& lost() const { return lost_; }
 
  private:
-  static constexpr char kBlobIndexType = 0x11;
-
   // To the intact records around the damaged ones.  If there are none, the header's compression
   // type may be wrong, so the bounds include all keys of the file.
   void NarrowBounds() {

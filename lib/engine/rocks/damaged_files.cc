@@ -20,11 +20,17 @@ constexpr int kMaxUnconfirmed = 3;
 }  // namespace
 
 absl::Status DamagedFiles::LoadMarks() {
+  const std::set<std::string> blob_files = LiveBlobFiles();
   std::vector<std::string> names;
   RETURN_IF_ERROR(FromRocks(db_->GetEnv()->GetChildren(db_->GetName(), &names), "list files"));
   for (const std::string& name : names) {
     if (!name.ends_with(kMarkSuffix)) continue;
     suspects_->Add(name.substr(0, name.size() - kMarkSuffix.size()), "found before the restart");
+  }
+  // RocksDB looks only for table files when it opens.
+  const std::set<std::string> present(names.begin(), names.end());
+  for (const std::string& name : blob_files) {
+    if (!present.contains(name)) suspects_->Add(name, PathOf(name) + " is missing");
   }
   if (suspected()) LiftWriteStops();
   return absl::OkStatus();
@@ -86,6 +92,14 @@ std::map<std::string, rocksdb::LiveFileMetaData> DamagedFiles::LiveFiles() const
   return by_name;
 }
 
+std::set<std::string> DamagedFiles::LiveBlobFiles() const {
+  rocksdb::ColumnFamilyMetaData files;
+  db_->GetColumnFamilyMetaData(&files);
+  std::set<std::string> names;
+  for (const auto& file : files.blob_files) names.insert(BlobFileName(file.blob_file_number));
+  return names;
+}
+
 void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::string& error) {
   const std::string& name = live.relative_filename;
   const KeyRange whole{live.smallestkey, live.largestkey + '\0'};
@@ -104,7 +118,8 @@ void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::stri
 }
 
 void DamagedFiles::VerifyBlobs(const std::string& name, const std::string& error) {
-  if (db_->GetEnv()->FileExists(PathOf(name)).IsNotFound()) return Forget(name);
+  if (db_->GetEnv()->FileExists(PathOf(name)).IsNotFound() && !LiveBlobFiles().contains(name))
+    return Forget(name);
   if (verified_.contains(name)) return;
   const auto lost = FindDamagedBlobs(db_, BlobFileNumber(name)).value_or(std::nullopt);
   if (!lost) return Forget(name);

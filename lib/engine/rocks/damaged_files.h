@@ -5,6 +5,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -32,7 +33,7 @@ class DamagedFiles final : public TableDamage {
         snapshots_(snapshots),
         compactor_(compactor) {}
 
-  // Before any other call.
+  // Suspects the marked files, and the missing ones.  Before any other call.
   absl::Status LoadMarks();
 
   bool suspected() const override { return !suspects_->List().empty(); }
@@ -50,6 +51,7 @@ class DamagedFiles final : public TableDamage {
 
   std::string PathOf(const std::string& name) const { return db_->GetName() + "/" + name; }
   std::map<std::string, rocksdb::LiveFileMetaData> LiveFiles() const;
+  std::set<std::string> LiveBlobFiles() const;
   void Verify(const rocksdb::LiveFileMetaData& live, const std::string& error);
   void VerifyBlobs(const std::string& name, const std::string& error);
   void Mark(const std::string& name);

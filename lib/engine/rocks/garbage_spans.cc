@@ -9,7 +9,7 @@
 namespace tikv::engine {
 namespace {
 
-constexpr char kGarbageProperty[] = "tikv.garbage";
+constexpr char kGarbageProperty[] = "tikv.garbage", kExpiryProperty[] = "tikv.expiry";
 
 void EncodeSpan(const GarbageSpan& span, std::string* out) {
   out->push_back(static_cast<char>(span.kind));
@@ -113,6 +113,7 @@ class SpanCollector final : public rocksdb::TablePropertiesCollector {
     tombstones_.Close();
     expiring_.Close();
     if (range_) EncodeSpan(*range_, &encoded_);
+    if (earliest_ != UINT64_MAX) PutVarint(&(*properties)[kExpiryProperty], earliest_);
     if (!encoded_.empty()) properties->emplace(kGarbageProperty, std::move(encoded_));
     return rocksdb::Status::OK();
   }
@@ -124,6 +125,7 @@ class SpanCollector final : public rocksdb::TablePropertiesCollector {
   void AddValue(std::string_view key, std::string_view value) {
     tombstones_.Skip();
     const uint64_t expires_at = filter_ == nullptr ? 0 : filter_->ExpiresAt(key, value);
+    if (expires_at != 0) earliest_ = std::min(earliest_, expires_at);
     expires_at == 0 ? expiring_.Skip() : expiring_.Add(key, key.size() + value.size(), expires_at);
   }
 
@@ -137,6 +139,7 @@ class SpanCollector final : public rocksdb::TablePropertiesCollector {
 
   const std::shared_ptr<const CompactionFilterFactory> filter_;  // Null: nothing expires.
   std::string encoded_;
+  uint64_t earliest_ = UINT64_MAX;
   // Tombstone spans are short because one stray key at the start of a span hides the rest of it.
   SpanBuilder tombstones_{GarbageSpan::Kind::kTombstones, 256, &encoded_};
   SpanBuilder expiring_{GarbageSpan::Kind::kExpiringValues, 4096, &encoded_};
@@ -161,6 +164,19 @@ std::vector<GarbageSpan> GarbageSpansOf(const rocksdb::TableProperties& properti
   std::ranges::sort(
       spans, {}, [](const GarbageSpan& s) -> auto& { return s.range.begin; });
   return spans;
+}
+
+uint64_t EarliestExpiryOf(const rocksdb::TableProperties& properties) {
+  const auto found = properties.user_collected_properties.find(kExpiryProperty);
+  if (found != properties.user_collected_properties.end()) {
+    std::string_view encoded = found->second;
+    return GetVarint(&encoded).value_or(0);
+  }
+  // A file of an older release shows at most that some value expires.
+  const bool unknown =
+      properties.property_collectors_names.find(kSpanCollectorFactory) == std::string::npos;
+  const auto expires = [](const GarbageSpan& span) { return span.expires_at != 0; };
+  return unknown || std::ranges::any_of(GarbageSpansOf(properties), expires) ? 0 : UINT64_MAX;
 }
 
 }  // namespace tikv::engine

@@ -5,6 +5,7 @@
 //   1 byte   kind
 //   varint   length of `begin`, then `begin`; the same for `end`
 //   varint   entries, bytes, expires_at
+// Sparse values have no span.  "tikv.expiry" is a varint with the earliest expiry of all values.
 #pragma once
 
 #include <rocksdb/table_properties.h>
@@ -28,10 +29,15 @@ struct GarbageSpan {
   uint64_t expires_at = 0;  // Unix seconds; a quarter of the bytes has expired.  0 for tombstones.
 };
 
+// Each file records the names of the collectors that have seen it.
+inline constexpr char kSpanCollectorFactory[] = "tikv.SpanCollectorFactory";
+
 // Records the spans of every file that RocksDB writes.  `filter` tells when values expire.
 rocksdb::TablePropertiesCollector* NewSpanCollector(const FilterSwitch& filter);
 
 // Ordered by their first key.  Empty if the file has none, or the property cannot be parsed.
 std::vector<GarbageSpan> GarbageSpansOf(const rocksdb::TableProperties& properties);
+// No value in the file itself expires before this time, in Unix seconds.
+uint64_t EarliestExpiryOf(const rocksdb::TableProperties& properties);
 
 }  // namespace tikv::engine

@@ -1,5 +1,7 @@
 #include "lib/engine/rocks/hooks.h"
 
+#include <algorithm>
+
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/status.h"
 
@@ -8,11 +10,17 @@ namespace {
 
 class RocksFilter final : public rocksdb::CompactionFilter {
  public:
-  RocksFilter(std::unique_ptr<engine::CompactionFilter> filter, bool reads_blobs)
-      : filter_(std::move(filter)), reads_blobs_(reads_blobs) {}
+  RocksFilter(const engine::CompactionFilterFactory* factory,
+              std::unique_ptr<engine::CompactionFilter> filter, std::vector<KeyRange> blob_ranges)
+      : factory_(factory), filter_(std::move(filter)), blob_ranges_(std::move(blob_ranges)) {}
 
-  Decision FilterBlobByKey(int, const rocksdb::Slice&, std::string*, std::string*) const override {
-    return reads_blobs_ ? Decision::kUndetermined : Decision::kKeep;
+  Decision FilterBlobByKey(int, const rocksdb::Slice& slice, std::string*,
+                           std::string*) const override {
+    const std::string_view key = ToView(slice);
+    const bool wanted = std::ranges::any_of(blob_ranges_, [key](const KeyRange& range) {
+      return key >= range.begin && (range.end.empty() || key < range.end);
+    });
+    return wanted && factory_->MayExpire(key) ? Decision::kUndetermined : Decision::kKeep;
   }
   bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string*,
               bool*) const override {
@@ -21,8 +29,9 @@ class RocksFilter final : public rocksdb::CompactionFilter {
   const char* Name() const override { return "tikv.RocksFilter"; }
 
  private:
+  const engine::CompactionFilterFactory* const factory_;
   const std::unique_ptr<engine::CompactionFilter> filter_;
-  const bool reads_blobs_;
+  const std::vector<KeyRange> blob_ranges_;
 };
 
 }  // namespace
@@ -31,8 +40,22 @@ std::unique_ptr<rocksdb::CompactionFilter> FilterSwitch::CreateCompactionFilter(
     const rocksdb::CompactionFilter::Context& context) {
   auto filter = factory_ == nullptr ? nullptr : factory_->NewFilter();
   if (filter == nullptr) return nullptr;
-  return std::make_unique<RocksFilter>(std::move(filter),
-                                       context.is_manual_compaction && blob_readers_ > 0);
+  std::vector<KeyRange> ranges;
+  if (context.is_manual_compaction) {
+    const std::lock_guard lock(mutex_);
+    for (const KeyRange* range : blob_ranges_) ranges.push_back(*range);
+  }
+  return std::make_unique<RocksFilter>(factory_.get(), std::move(filter), std::move(ranges));
+}
+
+void FilterSwitch::BeginReadingBlobs(const KeyRange* range) {
+  const std::lock_guard lock(mutex_);
+  blob_ranges_.push_back(range);
+}
+
+void FilterSwitch::EndReadingBlobs(const KeyRange* range) {
+  const std::lock_guard lock(mutex_);
+  std::erase(blob_ranges_, range);
 }
 
 absl::Status ErrorListener::status() const {

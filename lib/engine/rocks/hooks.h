@@ -20,15 +20,17 @@ class FilterSwitch final : public rocksdb::CompactionFilterFactory {
   explicit FilterSwitch(std::shared_ptr<engine::CompactionFilterFactory> factory)
       : factory_(std::move(factory)) {}
   std::shared_ptr<engine::CompactionFilterFactory> Get() const { return factory_; }
-  // Only manual compactions that start between these calls read blobs for the filter.  They nest.
-  void BeginReadingBlobs() { ++blob_readers_; }
-  void EndReadingBlobs() { --blob_readers_; }
+  // Only manual compactions that start between these calls read blobs for the filter, and only in
+  // `range`, although they may reach far beyond it.  Calls for several ranges may overlap.
+  void BeginReadingBlobs(const KeyRange* range);
+  void EndReadingBlobs(const KeyRange* range);
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
       const rocksdb::CompactionFilter::Context& context) override;
   const char* Name() const override { return "tikv.FilterSwitch"; }
 
  private:
-  std::atomic<int> blob_readers_{0};
+  std::mutex mutex_;
+  std::vector<const KeyRange*> blob_ranges_;  // Guarded by the mutex.
   const std::shared_ptr<engine::CompactionFilterFactory> factory_;
 };
 

@@ -10,7 +10,6 @@
 namespace tikv::engine {
 
 class Activity;
-class Recent;
 class SuspectFiles;
 
 inline rocksdb::Slice ToSlice(std::string_view s) { return {s.data(), s.size()}; }
@@ -23,7 +22,7 @@ inline std::string_view UserKeyOf(std::string_view internal) {
 // Whether an iterator reads a file; empty: it reads all.
 using TableFilter = std::function<bool(const rocksdb::TableProperties&)>;
 
-// `snapshot` may be null: the state of now.  `activity` and `seeks` are told how long some of them
+// `snapshot` may be null: the state of now.  `activity` is told how long some of them
 // took, and `suspects` of errors; they must outlive the iterator.
 absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               const rocksdb::Snapshot* snapshot, std::string_view key,
@@ -31,7 +30,7 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               SuspectFiles* suspects);
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
-                                           IteratorOptions options, Recent* seeks,
+                                           IteratorOptions options, Activity* activity,
                                            SuspectFiles* suspects, TableFilter filter = nullptr);
 
 }  // namespace tikv::engine

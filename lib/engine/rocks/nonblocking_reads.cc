@@ -6,8 +6,12 @@
 
 #include <cerrno>
 #include <system_error>
+#include <tuple>
 
+#include "lib/engine/batch_prefetcher.h"
 #include "lib/engine/rocks/blob_file.h"
+#include "lib/engine/rocks/readahead.h"
+#include "lib/env/disk_waits.h"
 
 namespace tikv::engine {
 namespace {
@@ -27,27 +31,48 @@ void NoteBlobFile(uint64_t number, bool opening) {
 rocksdb::IOStatus ErrnoStatus(const std::string& path) {
   const int error = errno;
   const std::string text = std::generic_category().message(error);
+  // A bad sector, or a checksum of the file system's own.
+  if (error == EIO || error == EBADMSG || error == EUCLEAN)
+    return rocksdb::IOStatus::Corruption(path, text);
   return error == ENOENT ? rocksdb::IOStatus::PathNotFound(path, text)
                          : rocksdb::IOStatus::IOError(path, text);
 }
+
+struct Descriptor {
+  explicit Descriptor(int open) : fd(open) {}
+  ~Descriptor() { close(fd); }
+  Descriptor(const Descriptor&) = delete;
+  Descriptor& operator=(const Descriptor&) = delete;
+
+  const int fd;
+};
 
 // RocksDB's own class does not expose its descriptor.
 class NonblockingFile final : public rocksdb::FSRandomAccessFile {
  public:
   NonblockingFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
-  ~NonblockingFile() override { close(fd_); }
-  NonblockingFile(const NonblockingFile&) = delete;
-  NonblockingFile& operator=(const NonblockingFile&) = delete;
 
   rocksdb::IOStatus Read(uint64_t offset, size_t n, const rocksdb::IOOptions& io,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
-    size_t done = 0;
     if (blob_file_ != 0) NoteBlobFile(blob_file_, /*opening=*/offset == 0);
-    if (io.timeout == kDoNotWait || (blob_file_ != 0 && NonblockingBlobs::active())) {
-      if (!ReadCached(offset, {scratch, n})) return rocksdb::IOStatus::TimedOut();
-      done = n;
+    const bool may_wait =
+        io.timeout != kDoNotWait && (blob_file_ == 0 || !NonblockingBlobs::active());
+    if (!may_wait && n > kMaxNonblockingBytes) return rocksdb::IOStatus::TimedOut();
+    const iovec into{scratch, n};
+    // Errors are left for the blocking read to report.
+    const ssize_t cached = preadv2(fd_, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    size_t done = cached < 0 ? 0 : static_cast<size_t>(cached);
+    if (done < n) {
+      const bool certain = cached >= 0 || errno == EAGAIN;
+      if (!may_wait) {
+        if (certain) StartForBatch(offset, n);
+        return rocksdb::IOStatus::TimedOut();
+      }
+      DiskWaits::Note();
+      const Readahead::Window window = readahead_.OnMiss({offset, offset + n}, certain);
+      if (window.size() > n) readahead(fd_, static_cast<off_t>(window.begin), window.size());
     }
     while (done < n) {
       const ssize_t got = pread(fd_, scratch + done, n - done, static_cast<off_t>(offset + done));
@@ -70,15 +95,20 @@ class NonblockingFile final : public rocksdb::FSRandomAccessFile {
   }
 
  private:
-  // Leaves errors for the blocking read to report.
-  bool ReadCached(uint64_t offset, iovec into) const {
-    return into.iov_len <= kMaxNonblockingBytes &&
-           preadv2(fd_, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
-               static_cast<ssize_t>(into.iov_len);
+  void StartForBatch(uint64_t offset, size_t n) const {
+    std::vector<Task>* const reads = BatchPrefetcher::started_reads();
+    if (reads == nullptr) return;
+    posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(n), POSIX_FADV_WILLNEED);
+    reads->push_back([file = owner_, last = static_cast<off_t>(offset + n - 1)] {
+      char byte = 0;
+      std::ignore = pread(file->fd, &byte, 1, last);
+    });
   }
 
   const std::string path_;
   const int fd_;
+  const std::shared_ptr<Descriptor> owner_ = std::make_shared<Descriptor>(fd_);
+  mutable Readahead readahead_;
   const uint64_t blob_file_ = BlobFileNumber(path_);
 };
 

@@ -14,7 +14,7 @@ inline constexpr std::chrono::microseconds kDoNotWait{1};
 
 // The machine's file system.  With kDoNotWait, these fail with TimedOut: opening a table file, a
 // large read, a read that the page cache cannot serve, and any read where RWF_NOWAIT is not
-// supported.
+// supported.  Other reads report their misses to DiskWaits, and read ahead when they go in order.
 std::shared_ptr<rocksdb::FileSystem> NewNonblockingFileSystem();
 
 // RocksDB passes no timeout when it opens a blob file, or reads one for an iterator.  While this

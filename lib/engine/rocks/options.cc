@@ -1,6 +1,7 @@
 #include "lib/engine/rocks/options.h"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/slice_transform.h>
@@ -53,25 +54,45 @@ int BlockingTrigger(const RocksCfOptions& options) {
   return static_cast<int>(std::min<int64_t>(int64_t{2} * options.level0_stop_trigger, INT32_MAX));
 }
 
-std::vector<rocksdb::CompressionType> Compression(Cf cf) {
-  // Locks and the store's own records are short-lived: compressing them only costs.
-  if (cf == Cf::kLock || cf == Cf::kRaft) {
-    return std::vector<rocksdb::CompressionType>(7, rocksdb::kNoCompression);
-  }
-  return {rocksdb::kNoCompression,
-          rocksdb::kNoCompression,
-          rocksdb::kLZ4Compression,
-          rocksdb::kLZ4Compression,
-          rocksdb::kLZ4Compression,
-          rocksdb::kZSTD,
-          rocksdb::kZSTD};
+const char* RocksNameOf(std::string_view compression) {
+  const auto* found =
+      std::ranges::find(kCompressions, compression, [](const auto& c) { return c.first; });
+  CHECK(found != std::end(kCompressions)) << compression;
+  return found->second;
+}
+
+void SetCompression(const RocksCfOptions& options, rocksdb::ColumnFamilyOptions* out) {
+  const auto type_of = [](const std::string& name) {
+    rocksdb::ColumnFamilyOptions parsed;
+    CHECK(rocksdb::GetColumnFamilyOptionsFromMap({}, {}, {{"compression", RocksNameOf(name)}},
+                                                 &parsed)
+              .ok());
+    return parsed.compression;
+  };
+  CHECK(!options.level_compression.empty());
+  for (const std::string& name : options.level_compression)
+    out->compression_per_level.push_back(type_of(name));
+  out->compression_opts.level = 1;  // Upper levels are soon rewritten.
+  if (options.bottom_compression.empty()) return;
+  out->bottommost_compression = type_of(options.bottom_compression);
+  rocksdb::CompressionOptions& bottom = out->bottommost_compression_opts;
+  bottom.enabled = true;
+  if (out->bottommost_compression != rocksdb::kZSTD || options.dictionary_bytes == 0) return;
+  bottom.max_dict_bytes = options.dictionary_bytes;
+  bottom.zstd_max_train_bytes = options.dictionary_sample_bytes;
+  bottom.use_zstd_dict_trainer = false;  // Samples, and entropy tables made from them.
+  // Blocks wait in memory until the dictionary is made.
+  bottom.max_dict_buffer_bytes = std::max<uint64_t>(1 << 20, options.dictionary_sample_bytes);
 }
 
 }  // namespace
 
 RocksOptions::RocksOptions() {
-  cf[static_cast<size_t>(Cf::kDefault)].write_buffer_bytes = 64 << 20;
-  cf[static_cast<size_t>(Cf::kWrite)].write_buffer_bytes = 64 << 20;
+  for (Cf large : {Cf::kDefault, Cf::kWrite}) {
+    RocksCfOptions& o = cf[static_cast<size_t>(large)];
+    o.write_buffer_bytes = 64 << 20;
+    o.level_compression = {"no", "no", "lz4"};
+  }
   for (Cf small : {Cf::kLock, Cf::kRaft}) {
     RocksCfOptions& o = cf[static_cast<size_t>(small)];
     o.write_buffer_bytes = 16 << 20;
@@ -113,19 +134,17 @@ OptionChanges ChangeableCfOptions(const RocksCfOptions& options) {
           {"max_bytes_for_level_base", std::to_string(options.level_base_bytes)},
           {"target_file_size_base", std::to_string(options.target_file_bytes)},
           {"blob_file_size", std::to_string(options.target_file_bytes)},
+          {"ttl", std::to_string(options.upper_file_lifetime.count())},
+          {"periodic_compaction_seconds", std::to_string(options.file_lifetime.count())},
           {"level0_file_num_compaction_trigger", std::to_string(options.level0_compaction_trigger)},
           {"level0_slowdown_writes_trigger", std::to_string(options.level0_slowdown_trigger)},
           {"level0_stop_writes_trigger", std::to_string(BlockingTrigger(options))}};
 }
 
 OptionChanges ChangeableBlobOptions(const RocksBlobOptions& options) {
-  OptionChanges changes = {{"enable_blob_files", options.enabled ? "true" : "false"},
-                           {"min_blob_size", std::to_string(options.min_value_bytes)}};
-  for (const auto& [name, type] : kBlobCompressions) {
-    if (name == options.compression) changes["blob_compression_type"] = type;
-  }
-  CHECK(changes.contains("blob_compression_type")) << options.compression;
-  return changes;
+  return {{"enable_blob_files", options.enabled ? "true" : "false"},
+          {"min_blob_size", std::to_string(options.min_value_bytes)},
+          {"blob_compression_type", RocksNameOf(options.compression)}};
 }
 
 // A block larger than its shard is never cached, and a large file's filter takes megabytes.
@@ -182,6 +201,7 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Behind a restart keys are read one by one, and with rows of 1 KB each is a cache miss.
   table.block_restart_interval = 4;
+  table.max_auto_readahead_size = 0;           // See readahead.h.
   table.cache_index_and_filter_blocks = true;  // Else their memory has no bound.
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
@@ -195,19 +215,21 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   rocksdb::ColumnFamilyOptions o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   if (prefix != nullptr) o.prefix_extractor = std::make_shared<PrefixExtractor>(prefix);
-  o.memtable_factory = NewTreeMemtableFactory();
+  if (!options.skip_list) o.memtable_factory = NewTreeMemtableFactory();
   o.write_buffer_size = options.write_buffer_bytes;
   // Most keys that are read are in no memtable.
   o.memtable_whole_key_filtering = table.whole_key_filtering;
   o.memtable_prefix_bloom_size_ratio = 0.02;
   o.memtable_max_range_deletions = kMaxRangeDeletionsInMemtable;
   o.max_write_buffer_number = options.max_write_buffers;
-  o.compression_per_level = Compression(cf);
+  SetCompression(options, &o);
+  o.ttl = options.upper_file_lifetime.count();
+  o.periodic_compaction_seconds = options.file_lifetime.count();
   o.level_compaction_dynamic_level_bytes = true;
   // RocksDB would rewrite every file that reaches the bottom by a move or an ingestion, only to
   // clear its sequence numbers.  The Reclaimer finds the files that do hold garbage.  Files of
   // locks hold little else, and slow every transaction until they are rewritten.
-  if (cf == Cf::kDefault || cf == Cf::kWrite) o.bottommost_file_compaction_delay = 30 * 24 * 3600;
+  if (cf == Cf::kDefault || cf == Cf::kWrite) o.bottommost_file_compaction_delay = UINT32_MAX;
   o.max_bytes_for_level_base = options.level_base_bytes;
   o.target_file_size_base = options.target_file_bytes;
   o.blob_file_size = options.target_file_bytes;

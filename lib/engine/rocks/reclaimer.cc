@@ -8,6 +8,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/iterator.h"
+#include "lib/engine/rocks/range_estimate.h"
 #include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
@@ -18,6 +19,8 @@ constexpr uint64_t kMaxRewriteRatio = 10;
 // Every scan pays for a dead entry however small it is, so removing one from a dense span counts as
 // this many bytes more.
 constexpr uint64_t kDeadEntryCost = 4 << 10;
+// Stepping over so many takes about as much CPU as a small flush.
+constexpr uint64_t kDeadEntriesWorthAFlush = 200'000;
 
 // Counts the tombstones that this thread's iterators step over.
 class TombstoneCounter {
@@ -45,13 +48,16 @@ struct Census {
 
   // Of compacting the range, which takes so many bytes in table and blob files; 0 if its garbage is
   // sparse.  Takes the deleted values for blobs of average size.
-  uint64_t Gain(uint64_t tables, uint64_t blobs) const {
+  // `plain` is the size of `tables` before compression.
+  uint64_t Gain(uint64_t tables, uint64_t plain, uint64_t blobs) const {
     const bool frees_blobs = dead > 0 && dead * kMaxRewriteRatio >= live_blobs;
-    return TableGain(tables) + (frees_blobs ? blobs / (dead + live_blobs) * dead : 0);
+    return TableGain(tables, plain) + (frees_blobs ? blobs / (dead + live_blobs) * dead : 0);
   }
 
-  uint64_t TableGain(uint64_t stored) const {
-    const uint64_t dead_bytes = stored - std::min(stored, live_bytes);  // More, if compressed.
+  uint64_t TableGain(uint64_t stored, uint64_t plain) const {
+    const double live_share = static_cast<double>(live_bytes) /
+                              static_cast<double>(std::max({stored, plain, live_bytes + 1}));
+    const auto dead_bytes = static_cast<uint64_t>(static_cast<double>(stored) * (1 - live_share));
     if (!DenseByCount()) return dead_bytes * kMaxRewriteRatio >= stored ? dead_bytes : 0;
     return std::max(dead_bytes, stored / (dead + live) * dead) + dead * kDeadEntryCost;
   }
@@ -59,9 +65,10 @@ struct Census {
 
 }  // namespace
 
-absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
+absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring,
+                                            uint64_t dead_entries_read) {
   constexpr int kMaxFilesPerStep = 64;
-  if (pass_.empty()) RETURN_IF_ERROR(BeginPass(now, expiring));
+  if (pass_.empty()) RETURN_IF_ERROR(BeginPass(now, expiring, dead_entries_read));
   ReclaimStep step;
   for (int i = 0; i < kMaxFilesPerStep && !pass_.empty() && !step.compacted; ++i) {
     const GarbageIndex::File file = std::move(pass_.back());
@@ -76,7 +83,7 @@ absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
   return step;
 }
 
-absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring) {
+absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring, uint64_t dead_entries_read) {
   if (!std::exchange(indexed_, true)) IndexExistingFiles();
   sequence_ = db_->GetLatestSequenceNumber();
   // Locks do not count, because PD rewrites that of an open transaction each second.
@@ -86,15 +93,17 @@ absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring) {
   // Without compactions, our flushes would pile up in level 0.
   const bool may_flush = std::ranges::none_of(
       kAllCfs, [&](Cf cf) { return db_->GetOptions(Handle(cf)).disable_auto_compactions; });
+  const bool slows_reads = dead_entries_read - dead_entries_read_ >= kDeadEntriesWorthAFlush;
   if (!may_flush || !MemtablesHoldGarbage(expiring)) {
     unflushed_since_.reset();
-  } else if (idle || now >= unflushed_since_.value_or(now) + kMaxFlushDelay) {
+  } else if (idle || slows_reads || now >= unflushed_since_.value_or(now) + kMaxFlushDelay) {
     range_deleted_ = false;  // Before the flush, so that none is missed.
     unflushed_since_.reset();
     RETURN_IF_ERROR(engine_->Flush());  // All column families, which frees the write-ahead log too.
   } else if (!unflushed_since_) {
     unflushed_since_ = now;
   }
+  if (!unflushed_since_) dead_entries_read_ = dead_entries_read;
   pass_ = index_->Due(now);
   return absl::OkStatus();
 }
@@ -124,6 +133,7 @@ absl::Status Reclaimer::ReclaimBlobs(uint64_t now, ReclaimStep* step) {
   // A damaged file that stops one of the two must not stop the other.
   const absl::StatusOr<std::optional<KeyRange>> stale = stale_blobs_.Step(now);
   const absl::StatusOr<bool> moved = blob_gc_->Step();
+  step->urgent = blob_gc_->urgent();
   const std::optional<KeyRange> range = stale.value_or(std::nullopt);
   if (range) step->changed.push_back(*range);
   if (range || moved.value_or(false)) step->compacted = step->more = true;
@@ -182,10 +192,13 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones
   read.fill_cache = false;
   read.total_order_seek = true;
   read.iterate_upper_bound = &upper;
-  read.allow_unprepared_value = true;  // Blobs are not read, and show as empty values.
+  read.allow_unprepared_value = true;  // Blobs are not read, and have no columns.
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(read, Handle(cf)));
   const auto gain_upto = [&](const Census& census, std::string_view key) {
-    return census.Gain(FileBytes(cf, range.begin, key), BlobBytes(cf, range.begin, key));
+    const RangeEstimate plain =
+        EstimateTables(db_, Handle(cf), range.begin, key).value_or(RangeEstimate());
+    return census.Gain(FileBytes(cf, range.begin, key), plain.bytes,
+                       BlobBytes(cf, range.begin, key));
   };
   const TombstoneCounter tombstones;
   Census seen, upto_last_tombstone;
@@ -203,7 +216,7 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones
       next_check = 2 * seen.live;
     }
     ++seen.live;
-    if (it->value().empty()) ++seen.live_blobs;
+    if (it->columns().empty()) ++seen.live_blobs;
     seen.live_bytes += it->key().size() + it->value().size() + kEntryOverhead;
   }
   if (!it->status().ok()) return suspects_->FailRead(it->status(), "iterate");

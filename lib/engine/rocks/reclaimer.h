@@ -18,7 +18,8 @@ namespace tikv::engine {
 // RocksDB compacts only when writes fill its levels, so an idle store would keep deleted data
 // forever.  Each pass of the reclaimer:
 //
-// 1. flushes memtables that hold garbage, if the store is idle or has held it for kMaxFlushDelay;
+// 1. flushes memtables that hold garbage, if the store is idle, reads suffer from it, or it has
+//    been there for kMaxFlushDelay;
 // 2. looks at each file that is new or whose values have expired since (GarbageIndex);
 // 3. measures how much a compaction of each of its spans would free, and joins close spans;
 // 4. compacts the ranges where that is at least a tenth of what must be rewritten;
@@ -50,7 +51,8 @@ class Reclaimer {
   void NoteRangeDeletion() { range_deleted_.store(true, std::memory_order_relaxed); }
 
   // See RocksKvEngine::ReclaimSpace.  `expiring`: whether values can expire.
-  absl::StatusOr<ReclaimStep> Step(uint64_t now, bool expiring);
+  // `dead_entries_read`: as in Activity.
+  absl::StatusOr<ReclaimStep> Step(uint64_t now, bool expiring, uint64_t dead_entries_read);
 
  private:
   // A range, and what compacting it is worth, in bytes.
@@ -59,7 +61,7 @@ class Reclaimer {
     uint64_t gain = 0;
   };
 
-  absl::Status BeginPass(uint64_t now, bool expiring);
+  absl::Status BeginPass(uint64_t now, bool expiring, uint64_t dead_entries_read);
   void IndexExistingFiles();
   bool MemtablesHoldGarbage(bool expiring) const;
   absl::Status ReclaimBlobs(uint64_t now, ReclaimStep* step);
@@ -90,6 +92,7 @@ class Reclaimer {
   uint64_t sequence_ = 0;                    // RocksDB's, when the last pass began.
   uint64_t memtable_entries_ = 0;            // Of values and versions, at the same moment.
   std::optional<uint64_t> unflushed_since_;  // When garbage was first seen in memtables.
+  uint64_t dead_entries_read_ = 0;           // When memtables last held no garbage.
 };
 
 }  // namespace tikv::engine

@@ -22,6 +22,7 @@
 #include "lib/engine/rocks/compactor.h"
 #include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/env.h"
+#include "lib/engine/rocks/expiry_sweep.h"
 #include "lib/engine/rocks/folder.h"
 #include "lib/engine/rocks/hooks.h"
 #include "lib/engine/rocks/ingester.h"
@@ -32,6 +33,7 @@
 #include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/referenced_files.h"
 #include "lib/engine/rocks/row_cache.h"
+#include "lib/engine/rocks/size_marks.h"
 #include "lib/engine/rocks/snapshot.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/sst_writer.h"
@@ -39,6 +41,7 @@
 #include "lib/engine/rocks/summarized_files.h"
 #include "lib/engine/rocks/wal_references.h"
 #include "lib/engine/rocks/write_pressure.h"
+#include "lib/env/loop_turn.h"
 
 namespace tikv::engine {
 namespace {
@@ -68,13 +71,10 @@ class RocksEngine final : public RocksKvEngine {
   absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
                            const ReadOptions& options) const override;
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
-    return NewRocksIterator(db_.get(), Handle(cf), nullptr, std::move(options), &activity_->seek,
+    return NewRocksIterator(db_.get(), Handle(cf), nullptr, std::move(options), activity_.get(),
                             &suspects_);
   }
-  std::shared_ptr<const Snapshot> GetSnapshot() const override {
-    return std::make_shared<RocksSnapshot>(db_.get(), handles_, &snapshots_, activity_.get(),
-                                           &suspects_);
-  }
+  std::shared_ptr<const Snapshot> GetSnapshot() const override;
   absl::Status background_error() const override { return errors_->status(); }
 
   absl::Status Write(WriteBatch* batch, const WriteOptions& options) override;
@@ -86,10 +86,10 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) override;
   absl::Status CompactRange(Cf cf, std::string_view begin, std::string_view end) override;
   absl::StatusOr<std::unique_ptr<SstWriter>> NewSstWriter(Cf cf, const std::string& path) override {
-    return NewFileSstWriter(SstOptions(cf), Handle(cf), path);
+    return NewFileSstWriter(db_->GetOptions(Handle(cf)), Handle(cf), path);
   }
   std::unique_ptr<SstWriter> NewSstStream(Cf cf, ByteSink sink) override {
-    return NewStreamSstWriter(SstOptions(cf), Handle(cf), std::move(sink));
+    return NewStreamSstWriter(db_->GetOptions(Handle(cf)), Handle(cf), std::move(sink));
   }
   absl::Status IngestSst(Cf cf, const std::vector<std::string>& paths) override;
   absl::StatusOr<RangeEstimate> Estimate(Cf cf, std::string_view begin,
@@ -101,9 +101,16 @@ class RocksEngine final : public RocksKvEngine {
   double WritePressure() const override { return pressure_.Measure(db_.get(), handles_); }
   absl::Status FlushIdleTombstones(Cf cf) override;
   absl::Status ReleaseIdleReferences() override;
-  absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) override {
+  absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now, uint64_t room) override {
+    blob_gc_->set_room(room);
     const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
-    return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
+    return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set),
+                            activity_->dead_entries_read);
+  }
+  absl::Status RewriteBlobFiles() override { return blob_gc_->RewriteAll(); }
+  std::unique_ptr<ExpirySweep> NewExpirySweep(uint64_t now) override {
+    return engine::NewExpirySweep(this, db_.get(), &*compactor_,
+                                  options_.filters[static_cast<size_t>(kBlobFamily)].get(), now);
   }
   absl::StatusOr<bool> FitCompactions(bool may_compact) override {
     return fitter_->Step(may_compact);
@@ -114,7 +121,6 @@ class RocksEngine final : public RocksKvEngine {
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
-  rocksdb::Options SstOptions(Cf cf) const;
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
   absl::Status DeleteKeys(Cf cf, const KeyRange& range);
@@ -183,7 +189,8 @@ absl::Status RocksEngine::Open() {
       all.push_back(std::make_shared<CollectorFactory>(args...));
     };
     if (cf != Cf::kRaft)
-      collect("tikv.SpanCollectorFactory", [f = filters_[i]] { return NewSpanCollector(*f); });
+      collect(kSpanCollectorFactory, [f = filters_[i]] { return NewSpanCollector(*f); });
+    if (cf == Cf::kDefault || cf == Cf::kWrite) collect("tikv.SizeMarkerFactory", NewSizeMarker);
     if (cf == kBlobFamily) collect("tikv.BlobSamplerFactory", NewBlobSampler);
     const auto& summary =
         cf == Cf::kWrite ? options_.write_summarizer : options_.default_summarizer;
@@ -207,7 +214,7 @@ absl::Status RocksEngine::Open() {
   std::copy(handles.begin(), handles.end(), handles_.begin());
   FilterSwitch* const blob_filter = filters_[static_cast<size_t>(kBlobFamily)].get();
   compactor_.emplace(db, handles_, &row_cache_, blob_filter);
-  blob_gc_.emplace(db, &*compactor_).set_garbage_ratio(options_.blobs.garbage_ratio);
+  blob_gc_.emplace(db, &*compactor_).Configure(options_.blobs);
   reclaimer_.emplace(this, db, handles_, garbage_.get(), &suspects_, &*compactor_, blob_filter,
                      &*blob_gc_);
   ingester_ = std::make_unique<Ingester>(db, &suspects_);
@@ -218,7 +225,7 @@ absl::Status RocksEngine::Open() {
   }
   if (options_.write_summarizer) {
     write_files_ =
-        NewSummarizedFiles(db, handles_, options_.write_summarizer, &activity_->seek, &suspects_);
+        NewSummarizedFiles(db, handles_, options_.write_summarizer, activity_.get(), &suspects_);
   }
   for (Cf cf : kAllCfs) {
     // Batches name families by number.
@@ -248,6 +255,19 @@ absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* 
   absl::StatusOr<bool> found = read();
   if (found.value_or(false) && options.fill_cache) row_cache_.Offer(key, version, value->view());
   return found;
+}
+
+// Taking and releasing a snapshot both need RocksDB's mutex.  One with the newest sequence number
+// is as good as a new one.
+std::shared_ptr<const Snapshot> RocksEngine::GetSnapshot() const {
+  LoopTurn* const turn = options_.share_snapshots ? LoopTurn::current() : nullptr;
+  auto snapshot = turn == nullptr ? nullptr : turn->KeptBy<RocksSnapshot>(this);
+  if (snapshot != nullptr && snapshot->sequence() == db_->GetLatestSequenceNumber())
+    return snapshot;
+  snapshot = std::make_shared<RocksSnapshot>(db_.get(), handles_, &snapshots_, activity_.get(),
+                                             &suspects_);
+  if (turn != nullptr) turn->Keep(this, snapshot);
+  return snapshot;
 }
 
 absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) {
@@ -290,7 +310,7 @@ absl::Status RocksEngine::FlushNow(Cf cf, bool wait) {
 
 absl::StatusOr<std::string> RocksEngine::ActualEnd(Cf cf, std::string_view end) const {
   if (!end.empty()) return std::string(end);
-  auto it = NewIterator(cf, {.fill_cache = false});
+  auto it = NewIterator(cf, {.fill_cache = false, .keys_only = true});
   it->SeekToLast();
   RETURN_IF_ERROR(it->status());
   return it->Valid() ? std::string(it->key()) + '\0' : std::string(1, '\0');
@@ -316,7 +336,8 @@ absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std:
 
 // Where it can, it keeps the tombstone out of the memtable: see Ingester.
 absl::Status RocksEngine::DeleteKeys(Cf cf, const KeyRange& range) {
-  const auto it = NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
+  const auto it = NewIterator(
+      cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true});
   it->SeekToLast();
   if (it->Valid()) {
     // RocksDB counts a tombstone's end as part of its file, and `range.end` may be in the memtable.
@@ -334,13 +355,6 @@ absl::Status RocksEngine::DeleteKeys(Cf cf, const KeyRange& range) {
 absl::Status RocksEngine::CompactRange(Cf cf, std::string_view begin, std::string_view end) {
   return compactor_->Compact(cf, {std::string(begin), std::string(end)},
                              {.filter = cf == kBlobFamily});
-}
-
-rocksdb::Options RocksEngine::SstOptions(Cf cf) const {
-  rocksdb::Options options = db_->GetOptions(Handle(cf));
-  options.compression = rocksdb::kLZ4Compression;  // It travels and lands in a low level.
-  options.compression_per_level.clear();
-  return options;
 }
 
 absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths) {
@@ -373,6 +387,7 @@ std::vector<EngineStat> RocksEngine::Stats() const {
   }
   activity_->AddTo(&stats);
   pressure_.AddTo(&stats);
+  stats.emplace_back("dead-entries-read", activity_->dead_entries_read);
   stats.emplace_back("wal-referenced-bytes", referenced_->bytes());
   return stats;
 }
@@ -409,7 +424,7 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
   pressure_.Configure(options);
   RETURN_IF_ERROR(fitter_->Configure(options));
   referenced_->SetLimit(options.max_referenced_bytes);
-  blob_gc_->set_garbage_ratio(options.blobs.garbage_ratio);
+  blob_gc_->Configure(options.blobs);
   const MutexLock lock(&blob_mutex_);
   blobs_ = options.blobs;
   return ApplyBlobOptions();

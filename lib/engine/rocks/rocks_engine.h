@@ -29,6 +29,16 @@ struct RocksCfOptions {
   int level0_slowdown_trigger = 20;
   int level0_stop_trigger = 36;  // See WritePressure.
   bool disable_auto_compactions = false;
+
+  // Names of kCompressions: for level 0, then from the base level down.  The last one repeats.
+  std::vector<std::string> level_compression = {"no"};
+  std::string bottom_compression;  // For the last level and ingested files; "": as above.
+  // Of each such file, so that small blocks compress as well as large ones.
+  uint32_t dictionary_bytes = 0;
+  uint32_t dictionary_sample_bytes = 0;
+  // Files of this age are compacted: those above the last level, and all.  0: never.
+  std::chrono::seconds upper_file_lifetime{0}, file_lifetime{0};
+  bool skip_list = false;  // RocksDB's own memtable, in place of tree_memtable.h.
 };
 
 // The only family that keeps large values in blob files, where compactions do not rewrite them.
@@ -38,12 +48,13 @@ inline constexpr Cf kBlobFamily = Cf::kDefault;
 struct RocksBlobOptions {
   bool enabled = false;  // From kBlobFileFormat on.  Existing blob files are read in any case.
   uint64_t min_value_bytes = 2 << 10;
-  std::string compression = "lz4";  // One of kBlobCompressions.
+  std::string compression = "lz4";  // One of kCompressions.
   double garbage_ratio = 0.25;      // Above this share, ReclaimSpace rewrites blob files.
+  bool drain = false;  // It moves all values into table files.  REQUIRES: not `enabled`.
 };
 
-// TiKV's names, and RocksDB's.  With zlib or bzip2, a value that does not shrink fails the flush.
-inline constexpr std::pair<std::string_view, const char*> kBlobCompressions[] = {
+// TiKV's names, and RocksDB's.  With zlib or bzip2, a blob that does not shrink fails the flush.
+inline constexpr std::pair<std::string_view, const char*> kCompressions[] = {
     {"no", "kNoCompression"}, {"snappy", "kSnappyCompression"}, {"zlib", "kZSTD"},
     {"bz2", "kZSTD"},         {"lz4", "kLZ4Compression"},       {"lz4hc", "kLZ4HCCompression"},
     {"zstd", "kZSTD"},        {"zstd-not-final", "kZSTD"}};
@@ -83,6 +94,9 @@ struct RocksOptions {
   SummarizerFactory default_summarizer;  // For the default family.  Blobs come without values.
   // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
   bool tolerate_damage = false;
+  // Within a LoopTurn, until the next write.  The owner must stop its loops before it closes the
+  // engine.
+  bool share_snapshots = false;
   // Measures the disk.  With it, the owner must call RocksKvEngine::FitCompactions.
   std::function<uint64_t()> free_bytes;
   encryption::KeyRing* keys = nullptr;  // Must outlive the engine.  Null: no encryption.
@@ -93,18 +107,29 @@ struct RocksOptions {
 // What one call of ReclaimSpace did.
 struct ReclaimStep {
   bool compacted = false;
-  bool more = false;  // There are files left to look at.
-  bool idle = false;  // Nothing was written since the pass began.
+  bool more = false;    // There are files left to look at.
+  bool idle = false;    // Nothing was written since the pass began.
+  bool urgent = false;  // Garbage grows faster than it is freed, or the disk is nearly full.
   // Where any flush or compaction may have removed data since the last call.
   std::vector<KeyRange> changed;
+};
+
+// Compacts each table file that holds an expired value, however few.  Must not outlive the engine.
+class ExpirySweep {
+ public:
+  virtual ~ExpirySweep() = default;
+  virtual bool done() const = 0;
+  // Looks at one file, and returns whether it was compacted.  REQUIRES: not done().
+  virtual absl::StatusOr<bool> Step() = 0;
 };
 
 // What only RocksDB can do.
 class RocksKvEngine : public KvEngine {
  public:
   // Takes over, while running: cache sizes, background threads, open files, WAL bound, compaction
-  // rate, blob options, and of the families all but the block size.  Calls must not overlap.  An
-  // error: what RocksDB refused; what came before it is changed.
+  // rate, blob options, and of the families all but the block size, the compression and the kind of
+  // memtable.  Calls must not overlap.  An error: what RocksDB refused; what came before it is
+  // changed.
   virtual absl::Status Reconfigure(const RocksOptions& options) = 0;
   // Allows the records and files of this cluster format, which must never fall afterwards.  Until
   // the first call, every release can read what the engine writes.
@@ -122,8 +147,15 @@ class RocksKvEngine : public KvEngine {
   virtual absl::Status ReleaseIdleReferences() = 0;
   // Goes one step further in a pass that compacts ranges with much deleted or expired data, or
   // begins the next pass (reclaimer.h).  `now` is in Unix seconds.  Blocks for as long as the
-  // compaction takes.  Calls must not overlap.
-  virtual absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) = 0;
+  // compaction takes.  `room` is how many more bytes the disk takes before it counts as full. Calls
+  // must not overlap.
+  virtual absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now, uint64_t room) = 0;
+  absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) { return ReclaimSpace(now, UINT64_MAX); }
+  // Moves the live values out of all present blob files, a part at a time.  It must not overlap
+  // with ReclaimSpace, and ends early like CompactRange.
+  virtual absl::Status RewriteBlobFiles() = 0;
+  // For the files that exist now, and the values that have expired at `now`.
+  virtual std::unique_ptr<ExpirySweep> NewExpirySweep(uint64_t now) = 0;
   // Pauses compactions that the free space could not hold and, if `may_compact`, does a piece of
   // their work (compaction_fitter.h).  Call it again at once if it returns true, otherwise within
   // the second after which RocksDB retries a failed compaction.  Calls must not overlap.

@@ -29,6 +29,7 @@ class RocksSnapshot final : public Snapshot {
   RocksSnapshot(const RocksSnapshot&) = delete;
   RocksSnapshot& operator=(const RocksSnapshot&) = delete;
 
+  uint64_t sequence() const { return snapshot_->GetSequenceNumber(); }
   absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
                            const ReadOptions& options) const override {
     return RocksGet(db_, handles_[static_cast<size_t>(cf)], snapshot_, key, value, options,
@@ -36,7 +37,7 @@ class RocksSnapshot final : public Snapshot {
   }
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
     return NewRocksIterator(db_, handles_[static_cast<size_t>(cf)], snapshot_, std::move(options),
-                            &activity_->seek, suspects_);
+                            activity_, suspects_);
   }
 
  private:

@@ -38,28 +38,29 @@ StaleBlobs::Table StaleBlobs::Describe(const rocksdb::SstFileMetaData& file) con
   const std::vector<BlobSample> samples = BlobSamplesOf(**properties);
   return {.range = {file.smallestkey, file.largestkey + '\0'},
           .blob_bytes = StoredBytes(samples),
-          .expires_at = WhenAQuarterExpires(samples)};
+          .expires_at = WhenBlobsExpire(*reader_, filter_->Get().get(), samples, 0.25)};
 }
 
-uint64_t StaleBlobs::WhenAQuarterExpires(std::span<const BlobSample> samples) const {
+uint64_t WhenBlobsExpire(const Reader& reader, const CompactionFilterFactory* filter,
+                         std::span<const BlobSample> samples, double share) {
   constexpr uint64_t kReads = 32;
-  const auto filter = filter_->Get();
-  if (filter == nullptr) return kNever;
+  if (filter == nullptr) return UINT64_MAX;
   std::map<uint64_t, uint64_t> bytes_by_time;
   for (const BlobSample& sample : Condense(samples, kReads)) {
     PinnedValue value;
-    if (!reader_->Get(kBlobFamily, sample.key, &value, {.fill_cache = false}).value_or(false)) {
+    if (!filter->MayExpire(sample.key) ||
+        !reader.Get(kBlobFamily, sample.key, &value, {.fill_cache = false}).value_or(false)) {
       continue;
     }
     const uint64_t time = filter->ExpiresAt(sample.key, value.view());
     if (time != 0) bytes_by_time[time] += sample.bytes;
   }
-  const uint64_t quarter = StoredBytes(samples) / 4;
+  const auto enough = static_cast<uint64_t>(share * static_cast<double>(StoredBytes(samples)));
   uint64_t expired = 0;
   for (const auto& [time, bytes] : bytes_by_time) {
-    if ((expired += bytes) >= quarter) return time;
+    if ((expired += bytes) >= enough) return time;
   }
-  return kNever;
+  return UINT64_MAX;
 }
 
 // The compaction reads the range's blobs in all levels, which a thin file is not worth.

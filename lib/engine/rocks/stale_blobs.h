@@ -12,6 +12,11 @@
 
 namespace tikv::engine {
 
+// When `share` of the samples' bytes has expired, or with 0 the first; UINT64_MAX if never.  It
+// reads up to 32 values.  `filter` may be null.
+uint64_t WhenBlobsExpire(const Reader& reader, const CompactionFilterFactory* filter,
+                         std::span<const BlobSample> samples, double share);
+
 // Such blobs count as live until a compaction drops their indexes.  RocksDB sees no reason for one,
 // since the indexes are small, and they do not say when a value expires.  So this class compacts a
 // table file:
@@ -43,7 +48,6 @@ class StaleBlobs {
 
   bool ListTables();  // False if the list is not complete yet.
   Table Describe(const rocksdb::SstFileMetaData& file) const;
-  uint64_t WhenAQuarterExpires(std::span<const BlobSample> samples) const;
   const Table* FindExpired(uint64_t now) const;
   const Table* FindOverwriting() const;
   uint64_t TableBytes(const KeyRange& range) const;

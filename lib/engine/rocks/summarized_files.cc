@@ -48,12 +48,12 @@ class SummaryCollector final : public rocksdb::TablePropertiesCollector {
 class SummarizedFiles final : public TableFiles {
  public:
   SummarizedFiles(rocksdb::DB* db, const Handles& handles, SummarizerFactory summarizer,
-                  Recent* seeks, SuspectFiles* suspects)
+                  Activity* activity, SuspectFiles* suspects)
       : db_(db),
         cf_(handles[static_cast<size_t>(Cf::kWrite)]),
         locks_(handles[static_cast<size_t>(Cf::kLock)]),
         summarizer_(std::move(summarizer)),
-        seeks_(seeks),
+        activity_(activity),
         suspects_(suspects) {}
 
   absl::StatusOr<bool> Flush() override;
@@ -61,7 +61,7 @@ class SummarizedFiles final : public TableFiles {
   absl::Status Summarize(TableFile* file) override;
   std::unique_ptr<Iterator> NewIterator(
       IteratorOptions options, std::shared_ptr<const std::set<std::string>> skipped) override {
-    return NewRocksIterator(db_, cf_, nullptr, std::move(options), seeks_, suspects_,
+    return NewRocksIterator(db_, cf_, nullptr, std::move(options), activity_, suspects_,
                             [skipped = std::move(skipped)](const rocksdb::TableProperties& table) {
                               const std::string id = TableFileId(table);
                               return id.empty() || !skipped->contains(id);
@@ -75,7 +75,7 @@ class SummarizedFiles final : public TableFiles {
   rocksdb::ColumnFamilyHandle* const cf_;
   rocksdb::ColumnFamilyHandle* const locks_;
   const SummarizerFactory summarizer_;
-  Recent* const seeks_;
+  Activity* const activity_;
   SuspectFiles* const suspects_;
   std::map<std::string, TableFile> known_;  // The last list, by path.
 };
@@ -151,9 +151,9 @@ rocksdb::TablePropertiesCollector* NewSummaryCollector(const SummarizerFactory& 
 }
 
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
-                                               SummarizerFactory summarizer, Recent* seeks,
+                                               SummarizerFactory summarizer, Activity* activity,
                                                SuspectFiles* suspects) {
-  return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), seeks, suspects);
+  return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), activity, suspects);
 }
 
 bool NeedsTable(const SummaryFilter& filter, const rocksdb::TableProperties& table) {

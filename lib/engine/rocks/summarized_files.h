@@ -14,7 +14,7 @@
 
 namespace tikv::engine {
 
-class Recent;
+class Activity;
 class SuspectFiles;
 
 // Stores a summary in every file that RocksDB writes.
@@ -25,7 +25,7 @@ bool NeedsTable(const SummaryFilter& filter, const rocksdb::TableProperties& tab
 
 // The files of the write family.  All pointers must outlive the result.
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
-                                               SummarizerFactory summarizer, Recent* seeks,
+                                               SummarizerFactory summarizer, Activity* activity,
                                                SuspectFiles* suspects);
 
 }  // namespace tikv::engine

@@ -12,8 +12,10 @@
 namespace tikv::engine {
 namespace {
 
-// Adds the file's path to an error about a blob.  Errors about other files have theirs already.
-rocksdb::Status WithBlobPath(const rocksdb::Status& error, const std::string& prefix) {
+// Calls a missing file corrupt, and adds the file's path to an error about a blob.  Errors about
+// other files have theirs already.
+rocksdb::Status AsDamage(const rocksdb::Status& error, const std::string& prefix) {
+  if (error.IsPathNotFound()) return rocksdb::Status::Corruption(error.ToString());
   if (!error.IsCorruption() || LastBlobFileRead() == 0) return error;
   const std::string text = error.getState() == nullptr ? "" : error.getState();
   const bool about_blob = absl::AsciiStrToLower(text).find("blob") != std::string::npos ||
@@ -26,7 +28,7 @@ rocksdb::Status WithBlobPath(const rocksdb::Status& error, const std::string& pr
 
 absl::Status SuspectFiles::FailRead(const rocksdb::Status& error, std::string_view what) {
   CHECK(!error.ok());
-  absl::Status status = FromRocks(WithBlobPath(error, prefix_), what);
+  absl::Status status = FromRocks(AsDamage(error, prefix_), what);
   if (Note(error) == Response::kRetryElsewhere) {
     status.SetPayload({kRetryElsewhere.data(), kRetryElsewhere.size()}, absl::Cord());
   }
@@ -58,8 +60,9 @@ std::map<std::string, std::string> SuspectFiles::List() const {
 }
 
 SuspectFiles::Response SuspectFiles::Note(const rocksdb::Status& error) {
-  if (!enabled_ || !error.IsCorruption()) return Response::kStopWrites;
-  std::string text = WithBlobPath(error, prefix_).ToString();
+  const rocksdb::Status damage = AsDamage(error, prefix_);
+  if (!enabled_ || !damage.IsCorruption()) return Response::kStopWrites;
+  std::string text = damage.ToString();
   const std::optional<std::string> name = FileNamedIn(text);
   if (!name) return Response::kStopWrites;
   const MutexLock lock(&mutex_);

@@ -292,6 +292,7 @@ void GcWorker::UpdateGauges() {
   std::set<std::string> stale = std::exchange(counted_, {});
   auto waiting = VersionIndex(*files).CountWaiting(*points_);
   waiting.try_emplace(std::nullopt, 0);  // A store without garbage says so.
+  uint64_t without_gc = 0;
   for (const auto& [keyspace, versions] : waiting) {
     const std::string label = keyspace ? std::to_string(*keyspace) : "unified";
     const uint64_t point = keyspace ? points_->by_keyspace.at(*keyspace) : points_->unified;
@@ -299,7 +300,9 @@ void GcWorker::UpdateGauges() {
     keyspace_safe_points_.With({label}).Set(static_cast<double>(PhysicalMs(point)) / 1000);
     stale.erase(label);
     counted_.insert(label);
+    if (point == 0) without_gc += versions;
   }
+  versions_without_gc_ = without_gc;
   for (const std::string& label : stale) {
     waiting_versions_.Remove({label});
     keyspace_safe_points_.Remove({label});

@@ -76,6 +76,8 @@ class GcWorker {
 
   void Start() { Rest(); }
   GcSettings& settings() { return settings_; }
+  // A low estimate of the old versions for which GC has never run.  Thread-safe.
+  uint64_t versions_without_gc() const { return versions_without_gc_; }
 
  private:
   class Deletion;
@@ -143,6 +145,7 @@ class GcWorker {
   metrics::Family<metrics::Gauge>& keyspace_safe_points_;
   metrics::Family<metrics::Gauge>& waiting_versions_;
   std::set<std::string> counted_;  // The label values in use of these two.
+  std::atomic<uint64_t> versions_without_gc_{0};
   GcMetrics metrics_;
 };
 

@@ -15,7 +15,7 @@ constexpr int kStepsPerSeek = 8;
 // As Seek, and cheaper when the target is just ahead.
 void SeekNear(engine::Iterator* it, std::string_view target) {
   for (int step = 0; step < kStepsPerSeek && it->Valid() && it->key() < target; ++step) {
-    it->Next();
+    if (!it->TryNext()) break;
     if (!it->Valid() || it->key() >= target) return;
   }
   it->Seek(target);
@@ -154,6 +154,15 @@ TxnHistory MvccReader::History(const TxnKey& key, uint64_t start_ts) {
     return more;
   });
   return history;
+}
+
+bool MvccReader::IsCached(const TxnKey& key, uint64_t ts) const {
+  ReadTurn turn{turn_->header, {.fill_cache = turn_->options.fill_cache, .cache_only = true}};
+  MvccReader probe(view_, span_, reads_, &turn);
+  const std::optional<Version> put = probe.Visible(key, ts);
+  engine::PinnedValue value;
+  if (put && !put->short_value) probe.Get(engine::Cf::kDefault, key.At(put->start_ts), &value);
+  return !probe.failure_.is_cache_miss();
 }
 
 void MvccReader::GiveOut(size_t bytes) {

@@ -73,10 +73,14 @@ class MvccReader {
     GiveOut(key.plain.size() + value.size());
     return value;
   }
+  // Whether a read of the key at `ts` would need no disk.  It does not affect this reader.
+  bool IsCached(const TxnKey& key, uint64_t ts) const;
   // Counts so many bytes towards the bound on a result.
   void GiveOut(size_t bytes);
   // Counts a visit to a record against the turn's time.  False once the reader has failed.
   bool Spend(size_t bytes);
+  // For a run of deleted keys.
+  void CountSkipped(uint64_t keys) { reads_->CountSkipped(*view_, keys); }
 
   const RegionView& view() const { return *view_; }
   const KeySpan& span() const { return span_; }

@@ -18,6 +18,15 @@ bool IsTxnRecord(engine::Cf cf, std::string_view key) {
   return IsEncodedKey(key, cf == engine::Cf::kLock ? 0 : kTimestampBytes);
 }
 
+bool IsWholeVersion(engine::Cf cf, std::string_view key, std::string_view value) {
+  const std::optional<WriteRecord> write = WriteRecord::Decode(value);
+  if (cf != engine::Cf::kWrite || !write || write->Encode() != value ||
+      write->start_ts >= DecodeTimestamp(key))
+    return false;
+  return write->type == RecordType::kDelete ||
+         (write->type == RecordType::kPut && write->short_value);
+}
+
 absl::StatusOr<bool> TxnValueFinder::IsTxnValue(std::string_view key) {
   if (!IsEncodedKey(key, kTimestampBytes)) return false;
   const std::string_view owner = key.substr(0, key.size() - kTimestampBytes);

@@ -12,6 +12,9 @@ namespace tikv::server {
 
 // Whether the key has the form of a lock or a write record, and is in the column family of those.
 bool IsTxnRecord(engine::Cf cf, std::string_view key);
+// Whether the pair is a committed put or delete that refers to no other record.  Only a tool that
+// copies versions on purpose writes one.  REQUIRES: IsTxnRecord(cf, key).
+bool IsWholeVersion(engine::Cf cf, std::string_view key, std::string_view value);
 
 // Tells raw pairs from long values.  The key's form alone does not, since a raw key may be any
 // bytes.  Blocks on the disk.  Not thread-safe.

@@ -11,6 +11,8 @@ namespace {
 
 // After so many steps within one key, a seek is cheaper.
 constexpr int kStepsBeforeSeeking = 8;
+// Shorter runs of deleted keys are not worth a report.
+constexpr uint64_t kLongRun = 256;
 
 uint64_t TimestampAtEnd(std::string_view key) {
   uint64_t inverted = 0;
@@ -31,6 +33,22 @@ std::optional<size_t> DecodeWholeKey(std::string_view encoded, char* out) {
     return size + 8 - padding;
   }
   return std::nullopt;
+}
+
+// Returns whether the key exists.  Cheap if it is just ahead in that direction.
+bool MoveTo(engine::Iterator* it, std::string_view target, bool reverse) {
+  for (int step = 0; step < kStepsBeforeSeeking && it->Valid(); ++step) {
+    const int order = it->key().compare(target);
+    if (order == 0) return true;
+    if ((order > 0) != reverse) break;
+    if (reverse) {
+      it->Prev();
+    } else if (!it->TryNext()) {
+      break;
+    }
+  }
+  reverse ? it->SeekForPrev(target) : it->Seek(target);
+  return it->Valid() && it->key() == target;
 }
 
 }  // namespace
@@ -60,6 +78,11 @@ bool VersionCursor::Next() {
   commit_ts_ = 0;
   has_newer_version_ = false;
   reverse_ ? ReadBackward() : ReadForward();
+  if (exists() || has_newer_version_) {
+    deleted_in_a_row_ = 0;
+  } else if (++deleted_in_a_row_ % kLongRun == 0) {
+    reader_->CountSkipped(kLongRun);
+  }
   return !reader_->failed();
 }
 
@@ -94,7 +117,9 @@ bool VersionCursor::EnterKey() {
 
 void VersionCursor::LeaveKeyForward() {
   for (int step = 0; std::exchange(at_visible_version_, false) || InKey(); ++step) {
-    step == kStepsBeforeSeeking ? writes_->Seek(DataKey(TxnKey(key()).End())) : writes_->Next();
+    // GC leaves a tombstone for each version, until a compaction.
+    if (step == kStepsBeforeSeeking || !writes_->TryNext())
+      writes_->Seek(DataKey(TxnKey(key()).End()));
     Load();
   }
 }
@@ -159,16 +184,10 @@ std::string_view VersionCursor::LongValue() {
   AppendTimestamp(&value_copy_, write_.start_ts);
   const std::string_view target = value_copy_;
   if (values_ == nullptr) {
-    values_ = reader_->view().NewIterator(engine::Cf::kDefault, span_.lower, span_.upper, options_);
+    values_ =
+        reader_->view().NewKeyIterator(engine::Cf::kDefault, span_.lower, span_.upper, options_);
   }
-  for (int step = 0; step < kStepsBeforeSeeking && values_->Valid(); ++step) {
-    const int order = values_->key().compare(target);
-    if (order == 0) return values_->value();
-    if ((order > 0) != reverse_) break;
-    reverse_ ? values_->Prev() : values_->Next();
-  }
-  reverse_ ? values_->SeekForPrev(target) : values_->Seek(target);
-  if (values_->Valid() && values_->key() == target) return values_->value();
+  if (MoveTo(values_.get(), target, reverse_) && values_->LoadValue()) return values_->value();
   absl::Status status = values_->status();
   status.Update(DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key()),
                          write_.start_ts));

@@ -52,6 +52,7 @@ class VersionCursor {
   std::unique_ptr<engine::Iterator> values_;  // Made for the first long value.
   bool started_ = false;
   uint64_t versions_seen_ = 0;
+  uint64_t deleted_in_a_row_ = 0;
 
   // Where `writes_` is.
   bool valid_ = false;

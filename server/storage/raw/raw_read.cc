@@ -52,22 +52,28 @@ StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const R
   if (RegionError e = view.CheckScan(stored.lower, stored.upper, options.reverse)) return e;
   if (stored.empty || options.limit == 0) return {};
   const std::unique_ptr<engine::Iterator> it =
-      view.NewIterator(cf, stored.lower, stored.upper, turn->options);
+      view.NewKeyIterator(cf, stored.lower, stored.upper, turn->options);
+  const bool needs_values =
+      !options.key_only || codec_.ttl_enabled();  // They say when they expire.
   const uint64_t now = NowSeconds();
   const size_t before = *bytes;
   uint32_t taken = 0;
-  size_t visited = 0;
+  size_t visited = 0, expired = 0;
   std::string decoded;
-  for (options.reverse ? it->SeekToLast() : it->SeekToFirst(); it->Valid() && taken < options.limit;
+  for (options.reverse ? it->SeekToLast() : it->SeekToFirst(); it->Valid();
        options.reverse ? it->Prev() : it->Next()) {
     if (turn->options.cache_only && ++visited > limits_.max_inline_visits) {
       return StorageError::CacheMiss();
     }
-    const std::string_view stored_value = it->value();
+    if (needs_values && !it->LoadValue()) break;
+    const std::string_view stored_value = needs_values ? it->value() : std::string_view();
     if (RegionError e = reads_->MayGoOn(turn, stored_value.size())) return e;
     const absl::StatusOr<RawValue> value = codec_.Decode(stored_value);
     if (!value.ok()) return StorageError::Engine(value.status());
-    if (!value->VisibleAt(now)) continue;
+    if (!value->VisibleAt(now)) {
+      ++expired;
+      continue;
+    }
     const auto key = codec_.UserKey(StripDataPrefix(it->key()), &decoded);
     if (!key.has_value()) continue;  // Not a raw key: transactions share V2's key space.
     *bytes += key->size() + (options.key_only ? 0 : value->value.size()) + kPairOverhead;
@@ -76,7 +82,9 @@ StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const R
     }
     pairs->Add(*key, options.key_only ? std::string_view() : value->value);
     if (++taken == 1) pairs->Expect(pairs->size() + options.limit);
+    if (taken == options.limit) break;
   }
+  it->NoteExpired(expired);
   if (turn->options.cache_only && absl::IsUnavailable(it->status()))
     return StorageError::CacheMiss();
   if (!it->status().ok()) return StorageError::Engine(it->status());

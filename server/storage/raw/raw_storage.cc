@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "lib/base/boundaries.h"
+#include "lib/engine/batch_prefetcher.h"
 #include "proto/errorpb.pb.h"
 #include "server/codec/timestamp.h"
 #include "server/storage/mvcc/txn_values.h"
@@ -99,7 +100,14 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
       [this, cf, keys = std::move(owned)](const RegionView& view, ReadTurn* turn) {
         RawPairsResult result;
         size_t bytes = 0;
-        for (const std::string& key : keys) {
+        ReadTurn probe{turn->header, {.fill_cache = turn->options.fill_cache, .cache_only = true}};
+        const auto is_cached = [&](size_t i) {
+          return !GetFrom(view, cf, codec_.Key(keys[i]), &probe).error.is_cache_miss();
+        };
+        engine::BatchPrefetcher prefetcher(keys.size());
+        for (size_t i = 0; i < keys.size(); ++i) {
+          prefetcher.Before(i, is_cached);
+          const std::string& key = keys[i];
           RawGetResult got = GetFrom(view, cf, codec_.Key(key), turn);
           if (got.error) return RawPairsResult{std::move(got.error)};
           if (RegionError e = reads_->MayGoOn(turn, got.value.size())) {
@@ -204,7 +212,8 @@ void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
   std::vector<std::string> suspects;
   for (const RawPair& pair : pairs) {
     if (StorageError e = limits_.CheckKey(pair.key)) return std::move(done)(std::move(e));
-    if (StorageError e = RefuseTxnRecord(codec_.version(), cf, pair.key)) {
+    if (StorageError e = RefuseTxnRecord(codec_.version(), cf, pair.key);
+        e && !IsWholeVersion(cf, pair.key, pair.value)) {
       return std::move(done)(std::move(e));
     }
     if (StorageError e = CheckTtl(pair.ttl_seconds)) return std::move(done)(std::move(e));

@@ -256,6 +256,10 @@ TEST(RawStorageV1Test, WritesSpareTheValuesOfTransactions) {
   records.Put(engine::Cf::kLock, DataKey(EncodeMemcomparable("c")), lock.Encode());
   ASSERT_TRUE(store.engine.kv().Write(&records).ok());
   EXPECT_EQ(store.Put(version("b", 7), "", 0, "write").name(), "KeyOfTxnValue");
+  EXPECT_EQ(store.Put(version("e", 7), write.Encode(), 0, "write").name(), "KeyOfTxnValue");
+  write.short_value = "copied by a tool";
+  EXPECT_EQ(store.Put(version("e", 4), write.Encode(), 0, "write").name(), "KeyOfTxnValue");
+  EXPECT_FALSE(store.Put(version("e", 7), write.Encode(), 0, "write"));
   EXPECT_EQ(store.Put(EncodeMemcomparable("d"), "", 0, "lock").name(), "KeyOfTxnValue");
   for (const char* cf : {"write", "lock"}) {
     const auto error = store.Wait<StorageError>(

@@ -23,9 +23,13 @@ class TtlFilterFactory::Filter : public engine::CompactionFilter {
   uint64_t now_;
 };
 
+bool TtlFilterFactory::MayExpire(std::string_view key) const {
+  if (key.empty() || key.front() != kDataPrefix) return false;
+  return codec_.version() != ApiVersion::kV2 || (key.size() >= 2 && key[1] == 'r');
+}
+
 uint64_t TtlFilterFactory::ExpiresAt(std::string_view key, std::string_view value) const {
-  if (key.empty() || key.front() != kDataPrefix) return 0;
-  if (codec_.version() == ApiVersion::kV2 && (key.size() < 2 || key[1] != 'r')) return 0;
+  if (!MayExpire(key)) return 0;
   const absl::StatusOr<RawValue> decoded = codec_.Decode(value);
   if (!decoded.ok()) return 0;
   return decoded->deleted ? 1 : decoded->expires_at;

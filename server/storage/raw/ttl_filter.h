@@ -19,6 +19,7 @@ class TtlFilterFactory : public engine::CompactionFilterFactory {
 
   std::unique_ptr<engine::CompactionFilter> NewFilter() override;
   uint64_t ExpiresAt(std::string_view key, std::string_view value) const override;
+  bool MayExpire(std::string_view key) const override;
   // Pairs dropped so far (tikv_ttl_expire_kv_count_total).
   uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
   // Keys and values of those.

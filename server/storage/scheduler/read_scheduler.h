@@ -13,6 +13,7 @@
 #include "server/admission/admission_controller.h"
 #include "server/port/replicated_engine.h"
 #include "server/storage/scheduler/deletion_gate.h"
+#include "server/storage/scheduler/skipped_keys.h"
 #include "server/storage/scheduler/storage_error.h"
 
 namespace tikv::server {
@@ -67,6 +68,7 @@ class ReadScheduler {
   const ReadFlow& flow() const { return flow_; }
   AdmissionController& admission() const { return *admission_; }
   DeletionGate& deletion_gate() { return deletion_gate_; }
+  SkippedKeys& skipped_keys() { return skipped_keys_; }
 
   // Runs `body` inside the call when that is allowed, the region has a lease and the data is in
   // memory; else on the pool.  `done` runs once, on any thread.
@@ -90,6 +92,9 @@ class ReadScheduler {
     turn->uncounted_keys += keys;
     turn->uncounted_bytes += bytes;
   }
+  void CountSkipped(const RegionView& view, uint64_t keys) {
+    skipped_keys_.Add(view.region().id, keys, clock_->Now());
+  }
 
  private:
   void AddToFlow(const RegionView& view, uint64_t keys, uint64_t bytes) {
@@ -106,6 +111,7 @@ class ReadScheduler {
   std::optional<AdmissionController> own_admission_;
   AdmissionController* const admission_;
   ReadFlow flow_;
+  SkippedKeys skipped_keys_;
   DeletionGate deletion_gate_;
 };
 

@@ -1,4 +1,5 @@
 // Reads at a timestamp.
+#include "lib/engine/batch_prefetcher.h"
 #include "server/storage/mvcc/snapshot_read.h"
 #include "server/storage/txn/command.h"
 
@@ -45,8 +46,13 @@ Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
                     {.ts = request.version(),
                      .need_commit_ts = request.need_commit_ts(),
                      .known = &scope->known});
-  for (const TxnKey& key : scope->keys) {
-    if (auto pair = read.Get(key)) *response->add_pairs() = *std::move(pair);
+  const auto is_cached = [&](size_t i) {
+    return scope->reader.IsCached(scope->keys[i], request.version());
+  };
+  engine::BatchPrefetcher prefetcher(scope->keys.size());
+  for (size_t i = 0; i < scope->keys.size(); ++i) {
+    prefetcher.Before(i, is_cached);
+    if (auto pair = read.Get(scope->keys[i])) *response->add_pairs() = *std::move(pair);
   }
   return {};
 }
