@@ -73,6 +73,35 @@ StoreStatus ParseStore(const json& entry) {
           .progress = ParseProgress(MemberOf(status, "progress"))};
 }
 
+std::vector<std::string> WarningsAboutHistory(const json& stores) {
+  constexpr uint64_t kMany = 100'000;
+  uint64_t without_gc = 0, most_skipped = 0, region = 0;
+  for (const json& entry : stores) {
+    if (ParseStore(entry).state != "Up") continue;
+    const json& status = MemberOf(entry, "status");
+    without_gc = std::max(without_gc, NumberAt(status, "versions_without_gc"));
+    for (const json& skipped : MemberOf(status, "skipped_keys")) {
+      if (NumberAt(skipped, "per_minute") <= most_skipped) continue;
+      most_skipped = NumberAt(skipped, "per_minute");
+      region = NumberAt(skipped, "region_id");
+    }
+  }
+  std::vector<std::string> warnings;
+  if (without_gc >= kMany) {
+    warnings.push_back(
+        fmt::format("at least {} old versions have gathered, and GC has never run for them; see "
+                    "`tikv-ctl gc`, and turn it on with `tikv-ctl gc lifetime 24h`",
+                    without_gc));
+  }
+  if (most_skipped >= kMany) {
+    warnings.push_back(
+        fmt::format("scans of region {} step over {} deleted keys a minute; start them after the "
+                    "keys that were deleted, or shorten the GC lifetime",
+                    region, most_skipped));
+  }
+  return warnings;
+}
+
 std::vector<MemberStatus> ParseMembers(const json& reply, const json& health) {
   const std::string leader = TextAt(MemberOf(reply, "leader"), "name");
   std::vector<MemberStatus> members;
@@ -106,6 +135,7 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
   if (!stores.ok()) return status;
   for (const json& entry : MemberOf(*stores, "stores")) status.stores.push_back(ParseStore(entry));
   std::ranges::sort(status.stores, {}, &StoreStatus::id);
+  status.warnings = WarningsAboutHistory(MemberOf(*stores, "stores"));
   const json kinds = Get(client, endpoints, protocol::kKeyKindsPath, timeout).value_or(json());
   for (const char* kind : {"raw", "txn"}) {
     if (MemberOf(kinds, kind) == true) status.key_kinds.emplace_back(kind);

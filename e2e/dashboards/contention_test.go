@@ -40,6 +40,7 @@ func TestTransactionQueries(t *testing.T) {
 		from, err := client.GetTimestamp(t.Context())
 		require.NoError(t, err)
 		contend(t, client)
+		scanDeletedKeys(t, client)
 		for _, from := range []uint64{from, 1} { // A catch-up, and one that GC has made impossible.
 			consumer := feed.Start(client, feed.Options{End: []byte("z"), From: from})
 			_, _ = consumer.Await(timeout(t, time.Minute), from+1), consumer.Close()
@@ -72,4 +73,19 @@ func contend(t *testing.T, client *txnkv.Client) {
 	require.NoError(t, holder.Commit(t.Context()))
 	require.NoError(t, late.Set(key, key))
 	require.Error(t, late.Commit(t.Context()))
+}
+
+func scanDeletedKeys(t *testing.T, client *txnkv.Client) {
+	txn, err := client.Begin()
+	require.NoError(t, err)
+	txn.SetEnable1PC(true)
+	for i := range 300 {
+		require.NoError(t, txn.Delete(fmt.Append(nil, "zz/", i)))
+	}
+	require.NoError(t, txn.Commit(t.Context()))
+	txn, err = client.Begin()
+	require.NoError(t, err)
+	it, err := txn.Iter([]byte("zz/"), []byte("zz0"))
+	require.NoError(t, err)
+	require.False(t, it.Valid())
 }

@@ -230,6 +230,43 @@ func TestGarbageCollectorReturnsSpace(t *testing.T) {
 	await(t, "the space to come back", func() bool { return store.TableBytes() < 2_500_000 })
 }
 
+func TestGarbageCollectorIsAskedForWhenHistoryPilesUp(t *testing.T) {
+	t.Parallel()
+	g := startGC(t, cluster.Options{PDs: 1, Stores: 1, StoreConfig: spaceConfig("1s")})
+	warns := func(text string) bool {
+		out, err := ctl(t, append(g.flags, "cluster")...)
+		g.NoError(err, out)
+		return strings.Contains(out, text)
+	}
+	g.False(warns("Warning"))
+	for range 150 {
+		txn, err := g.client.Begin()
+		g.NoError(err)
+		txn.SetEnable1PC(true)
+		for row := range 2000 {
+			g.NoError(txn.Delete(fmt.Append(nil, row)))
+		}
+		g.NoError(txn.Commit(t.Context()))
+	}
+	out, err := ctl(t, append(g.flags, "compact")...)
+	g.NoError(err, out)
+	g.c.Stores[0].Kill() // It counts versions at its first poll, and then once a minute.
+	g.NoError(g.c.Stores[0].Start())
+	await(t, "the warning about GC", func() bool { return warns("GC has never run") })
+
+	g.False(warns("deleted keys"))
+	regions, err := g.c.Regions()
+	g.NoError(err)
+	await(t, "the warning about scans", func() bool {
+		txn, err := g.client.Begin()
+		for i := 0; i < 20 && err == nil; i++ {
+			_, err = txn.Iter(nil, nil)
+		}
+		g.NoError(err)
+		return warns(fmt.Sprintf("scans of region %d step over", regions[0].ID))
+	})
+}
+
 func TestGarbageCollectorPerKeyspace(t *testing.T) {
 	t.Parallel()
 	g := startGCWithoutClient(t, cluster.Options{PDs: 1, Stores: 1, StoreConfig: "[storage]\napi-version = 2\nenable-ttl = true\n"})

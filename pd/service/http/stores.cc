@@ -37,6 +37,17 @@ void AddDisks(const pdpb::StoreStats& stats, Json* status) {
   }
 }
 
+void AddHistory(const pdpb::StoreStats& stats, Json* status) {
+  constexpr std::string_view kSkipped = "skipped_keys/";
+  for (const pdpb::RecordPair& pair : stats.op_latencies()) {
+    if (pair.key() == "versions_without_gc") (*status)["versions_without_gc"] = pair.value();
+    if (!pair.key().starts_with(kSkipped)) continue;
+    (*status)["skipped_keys"].push_back(
+        {{"region_id", LeadingNumber(pair.key().substr(kSkipped.size()))},
+         {"per_minute", pair.value()}});
+  }
+}
+
 // An object that outgrows its room copies all that it holds.
 Json ObjectWithRoom(size_t members) {
   Json out = Json::object();
@@ -88,6 +99,7 @@ Json StoreJson(const ClusterState& state, const ClusterView& view, const StoreIn
   status["available"] = ShownSize(s.stats.available());
   status["used_size"] = ShownSize(s.stats.used_size());
   AddDisks(s.stats, &status);
+  AddHistory(s.stats, &status);
   status["leader_count"] = held.leaders.size();
   status["leader_weight"] = s.leader_weight;
   status["leader_score"] = LeaderScore(view, s, 0);
