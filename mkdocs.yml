@@ -62,6 +62,7 @@ nav:
       - Tenants: operate/tenants.md
       - Tenants on Kubernetes: operate/tenants-kubernetes.md
       - Deleting data and GC: operate/deleting-data.md
+      - Compression: operate/disk-space.md
       - Large values: operate/large-values.md
   - Recover:
       - Choosing a procedure: recover/README.md
