@@ -6,6 +6,7 @@
 #include "operator/node/certificates.h"
 #include "operator/node/ownership.h"
 #include "operator/node/quota.h"
+#include "operator/reconcile/health.h"
 #include "operator/reconcile/rules.h"
 #include "operator/spec/names.h"
 #include "operator/spec/revision.h"
@@ -100,7 +101,10 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   memory.job_logs.Read(ports_.client, ports_.clock, &seen);
   LookAtSecrets(&memory, &seen);
   LookAtVolumes(&memory, &seen);
-  if (!LookAtPd(cluster, &memory, &seen)) return {absl::OkStatus(), std::chrono::milliseconds(500)};
+  if (!LookAtPd(cluster, &memory, &seen)) {
+    return {Carry(seen.cluster, reconcile::WithdrawReadiness(seen), &memory),
+            std::chrono::milliseconds(500)};
+  }
   seen.crds_outdated = memory.crds_outdated;
   seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});

@@ -49,6 +49,18 @@ TEST(ClustersTest, AnElectionOfPdIsNoOutage) {
   EXPECT_TRUE(world.RunUntil(unready, minutes(2)));
 }
 
+TEST(ClustersTest, ADeletedNodeEndsReadinessWithoutWaitingForPd) {
+  World world;
+  world.StartOperator();
+  world.ApplyCluster({});
+  ASSERT_READY(world, minutes(2));
+  world.RunFor(seconds(17));
+  world.FailNextLooks(1'000);
+  world.Delete(api::kNodes,
+               api::TextAt(*world.Get(api::kPods, "basic-pd-0"), {"spec", "nodeName"}));
+  EXPECT_TRUE(world.RunUntil([&] { return !world.IsReady(); }, seconds(1))) << world.Describe();
+}
+
 TEST(ClustersTest, AsksEachMemberInTurnAfterAFailure) {
   reconcile::Observed seen;
   seen.cluster.meta = {.name = "c", .ns = "n"};

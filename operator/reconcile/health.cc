@@ -83,6 +83,17 @@ Finding HasPodOnDeletedNode(const Pass& pass) {
   return {false, "", ""};
 }
 
+Task WithdrawReadiness(const Observed& seen) {
+  const api::Condition* ready = api::FindCondition(seen.cluster.status.conditions, "Ready");
+  if (ready == nullptr || ready->status != "True") return {};
+  const Finding deleted = HasPodOnDeletedNode(Pass(seen));
+  if (!deleted.yes) return {};
+  api::ClusterStatus status = seen.cluster.status;
+  SetCondition(seen.now, seen.cluster.meta, "Ready", {false, deleted.reason, deleted.message},
+               &status.conditions);
+  return {{PutStatus{api::RefTo(seen.cluster), seen.cluster.meta.uid, api::ToJson(status)}}};
+}
+
 Finding IsDegraded(const Pass& pass) {
   if (pass.frozen) return {true, pass.block_reason, pass.block_message};
   for (const Instance* instance : pass.Instances()) {

@@ -163,6 +163,19 @@ TEST_P(LocalVolumes, ReplacementsWaitForAThirdNodeUnlessTheyMayShare) {
       << world_.Log();
 }
 
+TEST_P(LocalVolumes, ReplacementsFromAnUnreachableNodeWaitForAThirdToo) {
+  for (const api::Pod& pod : world_.Look().pods) {
+    if (pod.node == "c") world_.PowerOff(pod.meta.name);
+  }
+  nodes_["c"].full = true;
+  for (int round = 0; round < 4; ++round) {
+    Apply();
+    world_.Skip(absl::Minutes(20));
+  }
+  EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "") << world_.Log();
+  EXPECT_EQ(PodsOn("a") + PodsOn("b"), 4);
+}
+
 TEST_P(LocalVolumes, ALabelThatLeavesTheTopologyLeavesTheStores) {
   Apply(R"({"topology": [{"name": "host", "nodeLabel": "kubernetes.io/hostname"}]})");
   const Observed seen = world_.Look();

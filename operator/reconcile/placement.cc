@@ -130,8 +130,7 @@ bool NeedsThirdNode(const Pass& pass, const Instance& instance) {
   for (const Instance* other : pass.Instances()) {
     if (other->component != instance.component || other->local_node.empty() || other == &instance)
       continue;
-    (other->home == nullptr || (other->home->cordoned && other->leaving()) ? going : staying)
-        .insert(other->local_node);
+    (other->home == nullptr || other->leaving() ? going : staying).insert(other->local_node);
   }
   // A dead member is removed before its replacement has a node.
   const bool succeeds_member = instance.component == spec::kPd && pass.members.size() == 3 &&
