@@ -19,7 +19,7 @@ Transactions::Transactions(const TransactionsDependencies& deps)
       deadlocks(deps.clock, deps.metrics),
       commands(deps.gate, &storage, deps.clock),
       gc_worker(GcDependencies{&storage, deps.regions, deps.regions, deps.clock, deps.gc_strand,
-                               deps.write_files, deps.log},
+                               deps.write_files, deps.log, &deps.regions->stats().leaders_gained},
                 deps.metrics),
       replica_reads(deps.regions, &storage),
       feed(cdc::FeedDependencies{deps.pd->cluster_id().value, deps.store, deps.api, deps.regions,

@@ -58,6 +58,7 @@ struct RaftStoreOptions {
 struct RaftStoreStats {
   std::atomic<uint64_t> regions{0};
   std::atomic<uint64_t> leaders{0};
+  std::atomic<uint64_t> leaders_gained{0};
   std::atomic<uint64_t> sleeping{0};  // Replicas that hibernate.
   std::atomic<uint64_t> rounds{0};
   std::atomic<uint64_t> reads{0};  // Through a shard.

@@ -186,6 +186,7 @@ void ShardRunner::PublishCounts() {
   // Unsigned differences add up correctly also when a count has fallen.
   stats.regions += now.regions - published_.regions;
   stats.leaders += now.leaders - published_.leaders;
+  if (now.leaders > published_.leaders) stats.leaders_gained += now.leaders - published_.leaders;
   stats.sleeping += now.sleeping - published_.sleeping;
   stats.receiving_snapshots = services_.snapshot_receiver->sessions();
   published_ = now;

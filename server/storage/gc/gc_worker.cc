@@ -129,6 +129,9 @@ void GcWorker::OnPolled(absl::Status) {
     swept_.clear();
     next_start_over_ = deps_.clock->Now() + kStartOverInterval;
   }
+  // The last pass left such a region to a leader that may not have finished it.
+  const uint64_t gained = deps_.leaders_gained == nullptr ? 0 : deps_.leaders_gained->load();
+  failed_ |= std::exchange(leaders_gained_, gained) != gained && points_->In("", "").highest > 0;
   const bool is_due = moved || starts_over;
   if (!is_due && (!failed_ || retries_ == 0)) return Rest();
   retries_ = is_due ? kRetries : retries_ - 1;

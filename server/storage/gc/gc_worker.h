@@ -54,6 +54,7 @@ struct GcDependencies {
 
   engine::TableFiles* files = nullptr;  // Of the write family; null: a pass reads all of it.
   log::Logger log;
+  const std::atomic<uint64_t>* leaders_gained = nullptr;  // By this store; may be null.
 };
 
 // May change at any time.
@@ -129,6 +130,7 @@ class GcWorker {
   int retries_ = 0;                           // Passes that may yet be repeated for points_.
   bool failed_ = false;                       // The latest pass has left something undone.
   std::map<uint64_t, Swept> swept_;           // By region.
+  uint64_t leaders_gained_ = 0;               // As of the latest poll.
   MonotonicTime began_;
   MonotonicTime next_count_;
   MonotonicTime next_start_over_ = deps_.clock->Now() + kStartOverInterval;

@@ -19,13 +19,16 @@ class OneRegion : public RegionAdmin {
     std::move(done)(std::vector<RegionId>{RegionId(7)});
   }
   void DescribeRegion(RegionId id, Callback<absl::StatusOr<RegionDetails>> done) override {
-    RegionDetails details{.leader = metapb::Peer(), .is_leader = true};
+    RegionDetails details{.leader = metapb::Peer(), .is_leader = leads};
     details.region_local_state.mutable_region()->set_id(id.value);
     std::move(done)(std::move(details));
   }
   void RaftEntry(RegionId, uint64_t, Callback<absl::StatusOr<eraftpb::Entry>> done) override {
     std::move(done)(absl::NotFoundError("not used"));
   }
+
+  bool leads = true;
+  std::atomic<uint64_t> leaders_gained{0};
 };
 
 class GcWorkerTest : public TxnStorageTest {
@@ -39,7 +42,15 @@ class GcWorkerTest : public TxnStorageTest {
   static std::string InKeyspace(char id) { return {'x', 0, 0, id, 'k'}; }
 
   OneRegion regions_;
-  GcWorker worker_{{&storage_, &regions_, &engine_, machine_.clock(), strand_.get()}, &metrics_};
+  GcWorker worker_{{&storage_,
+                    &regions_,
+                    &engine_,
+                    machine_.clock(),
+                    strand_.get(),
+                    nullptr,
+                    {},
+                    &regions_.leaders_gained},
+                   &metrics_};
 };
 
 TEST_F(GcWorkerTest, KeepsWhatTheSafePointSees) {
@@ -97,6 +108,18 @@ TEST_F(GcWorkerTest, TakesLargerBatchesWhenAPassDragsOn) {
   scheduler_.RunFor(seconds(700));
   EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
   EXPECT_LT(engine_.writes - writes, 200);
+}
+
+TEST_F(GcWorkerTest, FinishesARegionWhoseLeadItGainsAfterThePass) {
+  Rollback(10, "a");
+  regions_.leads = false;
+  Collect(30);
+  scheduler_.RunFor(seconds(60));
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 1);
+  regions_.leads = true;
+  ++regions_.leaders_gained;
+  scheduler_.RunFor(seconds(11));
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
 }
 
 TEST_F(GcWorkerTest, RepeatsAPassThatFailed) {
