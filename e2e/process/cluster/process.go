@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -116,6 +118,19 @@ func (p *Process) Pid() int {
 func (p *Process) Pause() {
 	p.paused.Store(true)
 	p.Signal(syscall.SIGSTOP)
+	// Its other threads go on serving until one has been scheduled to take the signal.
+	for pid := p.Pid(); p.paused.Load() && p.Running() && p.Pid() == pid && !p.isStopping(); {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// isStopping tells whether a thread has stopped.  From then on, no other returns from the kernel.
+func (p *Process) isStopping() bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", p.Pid()))
+	return slices.ContainsFunc(threads, func(path string) bool {
+		stat, _ := os.ReadFile(path)
+		return bytes.Contains(bytes.ToUpper(stat), []byte(") T "))
+	})
 }
 
 // Resume is the end of a Pause.
