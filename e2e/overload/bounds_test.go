@@ -14,7 +14,7 @@ import (
 // of that name.  Rows without figures of the code's own are not here.
 var bounds = map[string][]string{
 	// Every gRPC port.
-	"connections": {"lib/rpc/options.h:max_connections", "lib/rpc/options.h:max_connections_per_peer",
+	"connections": {"lib/rpc/connection_limit.h:kMemoryEach", "lib/rpc/connection_limit.h:kLeast", "lib/rpc/options.h:max_connections_per_peer",
 		"lib/http/server.h:max_connections"}, // And every HTTP port.
 	"concurrent calls per connection":                 {"lib/rpc/options.h:max_concurrent_streams", "pd/node/node.cc:max_short_streams"},
 	"calls still running after their client has gone": {"lib/rpc/options.h:max_abandoned_calls"},
