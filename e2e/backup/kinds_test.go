@@ -206,8 +206,8 @@ func TestKindsRangeDeletionsSpareARawKeyThatLooksLikeAValue(t *testing.T) {
 	calls, lookalike := s.storeCalls(), "m\x00\x00\x00\x00\x00\x00\x00\xf812345678"
 	require.Nil(t, calls.rawPut("default", lookalike, "raw"))
 	s.await("PD to record it", func() bool {
-		var kinds map[string]bool
-		return s.Admin("GET", "/pd/api/v1/cluster/key-kinds", "", &kinds) == nil && kinds["lookalike"]
+		var kinds struct{ Lookalike bool }
+		return s.Admin("GET", "/pd/api/v1/cluster/key-kinds", "", &kinds) == nil && kinds.Lookalike
 	})
 	s.ctl("txn", "put", "l", strings.Repeat("v", 300))
 	require.Nil(t, calls.deleteRange(s.ctx, "a", "z"))
