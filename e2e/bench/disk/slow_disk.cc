@@ -1,5 +1,6 @@
-// A preloaded library that counts a process's waits for the disk, and makes each longer.  Any number
-// of reads may be under way, and bandwidth is not limited.  $TIKV_SLOW_DISK names a file that holds a Counts.
+// A preloaded library that counts a process's waits for the disk, and makes each longer.  Any
+// number of reads may be under way, and bandwidth is not limited.  $TIKV_SLOW_DISK names a file
+// that holds a Counts.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -50,7 +51,8 @@ ssize_t Start(int call, Args... args) {
 ssize_t Wait(ssize_t result) {
   if (result < 0 || !std::exchange(in_flight, false)) return result;
   ++Shared().waits;
-  if (const uint64_t latency = Shared().latency_us; latency > 0) usleep(static_cast<useconds_t>(latency));
+  if (const uint64_t latency = Shared().latency_us; latency > 0)
+    usleep(static_cast<useconds_t>(latency));
   return result;
 }
 
@@ -60,7 +62,8 @@ bool IsUncached(int fd, uint64_t offset, uint64_t bytes) {
   const auto page = static_cast<uint64_t>(getpagesize());
   const uint64_t range[] = {offset, bytes};
   uint64_t pages[5] = {};  // The cached ones come first.
-  return syscall(kCachestat, fd, range, pages, 0) == 0 && pages[0] < (offset + bytes + page - 1) / page - offset / page;
+  return syscall(kCachestat, fd, range, pages, 0) == 0 &&
+         pages[0] < (offset + bytes + page - 1) / page - offset / page;
 }
 
 }  // namespace
@@ -68,16 +71,21 @@ bool IsUncached(int fd, uint64_t offset, uint64_t bytes) {
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): libc's names are reserved.
 extern "C" {
 
-ssize_t pread(int fd, void* into, size_t bytes, off_t offset) { return Wait(Start(SYS_pread64, fd, into, bytes, offset)); }
+ssize_t pread(int fd, void* into, size_t bytes, off_t offset) {
+  return Wait(Start(SYS_pread64, fd, into, bytes, offset));
+}
 
-ssize_t readahead(int fd, off_t offset, size_t bytes) noexcept { return Wait(Start(SYS_readahead, fd, offset, bytes)); }
+ssize_t readahead(int fd, off_t offset, size_t bytes) noexcept {
+  return Wait(Start(SYS_readahead, fd, offset, bytes));
+}
 
 int posix_fadvise(int fd, off_t offset, off_t bytes, int advice) noexcept {
   return Start(SYS_fadvise64, fd, offset, bytes, advice) == 0 ? 0 : errno;
 }
 
 ssize_t preadv2(int fd, const iovec* into, int count, off_t offset, int flags) {
-  if ((flags & RWF_NOWAIT) == 0 || !IsUncached(fd, offset, into->iov_len)) return syscall(SYS_preadv2, fd, into, count, offset, 0L, flags);
+  if ((flags & RWF_NOWAIT) == 0 || !IsUncached(fd, offset, into->iov_len))
+    return syscall(SYS_preadv2, fd, into, count, offset, 0L, flags);
   errno = EAGAIN;
   return -1;
 }

@@ -10,6 +10,7 @@
 #include "e2e/sim/world/watching.h"
 #include "e2e/sim/world/zone_rules.h"
 #include "lib/sim/probes.h"
+#include "pd/cluster/cluster.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/resolved_ts/resolver.h"
 
