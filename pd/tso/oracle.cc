@@ -34,6 +34,10 @@ void Oracle::Hold(std::optional<int64_t> held_ms, int64_t now_ms) {
   if (held_ms_ && !held_ms) followed_ms_ = std::max(followed_ms_, now_ms);
   if (held_ms) held_ms = std::min(*held_ms, kMaxPhysicalMs);
   held_ms_ = held_ms;
+  // A bound from before is a whole window ahead, and would start the next leader above the
+  // standby's position.  Once it is given up here, Tick may save a lower one.
+  if (held_ms && bound_ms_ > std::max(*held_ms, physical_ms_) + WindowMs())
+    bound_ms_ = physical_ms_ + kGuardMs;
 }
 
 // A new leader starts above the bound, so a held time saves one that is barely ahead.

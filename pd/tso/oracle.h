@@ -44,7 +44,7 @@ class Oracle {
   // at once.  Takes effect at the next Begin or Tick.
   void Hold(std::optional<int64_t> held_ms, int64_t now_ms);
 
-  // `bound_ms` is durable.  REQUIRES: it is not below the one before.
+  // `bound_ms` is durable.  REQUIRES: it is not below bound_ms().
   void OnSaved(int64_t bound_ms);
 
   // `elapsed_ms` have passed since the last call, by a clock that does not jump, and the wall clock

@@ -209,6 +209,21 @@ TEST_F(OracleTest, AHeldTimeIgnoresTheClockUntilItIsReleased) {
   EXPECT_GE(hold(std::nullopt), kLater);
 }
 
+TEST(OracleHoldTest, TheNextLeaderDoesNotStartFromABoundOfBeforeTheHold) {
+  Oracle oracle({});
+  int64_t saved = oracle.Begin(kNow, 0);
+  oracle.OnSaved(saved);
+  const Timestamp last = *oracle.Generate(1);
+  oracle.Hold(-400, kNow);
+  saved = oracle.Tick(kNow + 50, 50).value_or(saved);
+
+  Oracle next({});
+  next.Hold(-400, kNow + 100);
+  next.OnSaved(next.Begin(kNow + 100, saved));
+  EXPECT_GT(*next.Generate(1), last);
+  EXPECT_LT(next.current().physical, kNow + 10);
+}
+
 TEST(OracleGapTest, CountingOnFindsNobodysTimestampUntilAFloodUsesTheGapsUp) {
   Oracle oracle({.gap = 255});
   oracle.OnSaved(oracle.Begin(kNow, 0));
