@@ -224,6 +224,11 @@ func TestStandbyFollowsDeletedSettings(t *testing.T) {
 	add(standby, "local")
 
 	applier.kill()
+	// PD's record of what came from the primary, as format 9 stores it.
+	record, _, err := standby.txn().KV.GetPDClient().LoadGlobalConfig(standby.ctx, []string{"standby-settings"}, backupItemsPath)
+	must(t, err)
+	require.JSONEq(t, `{"label_rules": ["followed"], "placement_rules": ["followed", "pd"], "resource_groups": ["default", "followed"]}`,
+		string(record[0].PayLoad))
 	for _, route := range []string{groupRoute, config + "placement-rule", config + "rule/pd", config + "region-label/rule"} {
 		must(t, primary.Admin("DELETE", route+"/followed", "", nil))
 	}
