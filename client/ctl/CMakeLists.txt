@@ -10,5 +10,5 @@ tikv_binary(NAME tikv-ctl COLD
   DEPS client_backup client_ctl)
 
 tikv_test(NAME client_ctl_test
-  SOURCES access_command_test.cc cluster_status_test.cc compact_command_test.cc latency_test.cc raw_command_test.cc restart_backoff_test.cc trace_command_test.cc
+  SOURCES access_command_test.cc cluster_status_test.cc command_line_test.cc compact_command_test.cc latency_test.cc raw_command_test.cc restart_backoff_test.cc trace_command_test.cc
   DEPS client_ctl)

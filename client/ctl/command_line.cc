@@ -7,11 +7,10 @@
 
 #include "client/txn/runtime.h"
 #include "lib/base/status.h"
+#include "lib/rpc/channel.h"
 
 namespace tikv::client {
 namespace {
-
-constexpr std::chrono::milliseconds kConnectLimit{3'000};  // A person waits.
 
 absl::Status NoPd(const std::string& pd, const absl::Status& cause) {
   return Unavailable("no PD at {} is serving; is the cluster running, and is --pd right?  ({})", pd,
@@ -29,6 +28,15 @@ std::chrono::milliseconds Common::timeout() const {
   constexpr double kYear = 365 * 24 * 3600;
   const double seconds = timeout_seconds > 0 ? std::min(timeout_seconds, kYear) : 0;
   return std::chrono::milliseconds(static_cast<int64_t>(seconds * 1000));
+}
+
+std::chrono::milliseconds Common::connect_timeout() const {
+  constexpr std::chrono::milliseconds kShortest{3'000};
+  const bool local = std::ranges::all_of(Endpoints(), [](const std::string& endpoint) {
+    const std::string address = rpc::WithoutScheme(endpoint);
+    return address.starts_with("127.") || address.starts_with("localhost:");
+  });
+  return local && !timeout_given ? kShortest : std::max(kShortest, timeout());
 }
 
 std::vector<std::string> Common::Endpoints() const {
@@ -55,7 +63,7 @@ http::ClientOptions Common::Http() const {
 ClientOptions Common::ForRaw(const std::string& keyspace) const {
   return {.pd_endpoints = Endpoints(),
           .api_version = api(),
-          .connect_timeout = kConnectLimit,
+          .connect_timeout = connect_timeout(),
           .timeout = timeout(),
           .ca_path = ca,
           .cert_path = cert,
@@ -68,7 +76,7 @@ absl::StatusOr<TxnClientOptions> Common::ForTxn(const std::string& keyspace) con
   return TxnClientOptions{
       .pd_endpoints = Endpoints(),
       .keyspace = keyspace.empty() && api() == ApiVersion::kV2 ? "DEFAULT" : keyspace,
-      .connect_timeout = kConnectLimit,
+      .connect_timeout = connect_timeout(),
       .timeout = timeout(),
       .attempt_timeout = ClientOptions().attempt_timeout,
       .ca_path = ca,

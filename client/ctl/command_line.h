@@ -21,11 +21,15 @@ struct Common {
   std::string output = "text";
   std::string api_version = "v1";
   double timeout_seconds = 10;
+  bool timeout_given = false;
   std::string ca, cert, key;
 
   bool json() const { return output == "json"; }
   ApiVersion api() const;
   std::chrono::milliseconds timeout() const;
+  // How long to look for PD, whose address may lead to a dead member at first.  By default, a
+  // cluster on this machine gets less than timeout(): it has probably not been started.
+  std::chrono::milliseconds connect_timeout() const;
   std::vector<std::string> Endpoints() const;
   // The endpoints as URLs, which they may be already.
   std::vector<std::string> Urls() const;

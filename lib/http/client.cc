@@ -1,5 +1,6 @@
 #include "lib/http/client.h"
 
+#include <algorithm>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -88,6 +89,7 @@ struct Core {
 template <class Stream>
 class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetcher<Stream>> {
   static constexpr bool kTls = !std::is_same_v<Stream, beast::tcp_stream>;
+  static constexpr std::chrono::milliseconds kConnectAttempt{1'500};
 
  public:
   template <class... Args>
@@ -117,7 +119,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
     resolver_.async_resolve(url_.host, url_.port,
                             [self = this->shared_from_this()](Error error, auto endpoints) {
                               if (error) return self->Fail("resolve", error);
-                              self->Connect(std::move(endpoints));
+                              self->Connect({endpoints.begin(), endpoints.end()});
                             });
   }
 
@@ -140,11 +142,20 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
     message_.prepare_payload();
   }
 
-  void Connect(tcp::resolver::results_type endpoints) {
-    beast::get_lowest_layer(stream_).async_connect(
-        endpoints, [self = this->shared_from_this()](Error error, const tcp::endpoint&) {
-          error ? self->Fail("connect", error) : self->Handshake();
-        });
+  // The kernel would repeat an unanswered attempt from the same port, which a load balancer keeps
+  // sending to the same dead server.  A new socket gets a new choice, and the next address.
+  void Connect(std::vector<tcp::endpoint> endpoints) {
+    if (!done_) return;
+    beast::tcp_stream& socket = beast::get_lowest_layer(stream_);
+    socket.expires_after(kConnectAttempt);
+    socket.async_connect(endpoints, [self = this->shared_from_this(), &socket, endpoints](
+                                        Error error, const tcp::endpoint&) mutable {
+      socket.expires_never();
+      if (!error) return self->Handshake();
+      if (error != beast::error::timeout) return self->Fail("connect", error);
+      std::ranges::rotate(endpoints, endpoints.begin() + 1);
+      self->Connect(std::move(endpoints));
+    });
   }
 
   void Handshake() {

@@ -1,5 +1,6 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
+#include <linux/filter.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -360,6 +361,41 @@ TEST_F(HttpTest, AHandlerHasNoTimeOut) {
   held_->Send(Response::Text(200, "at last"));
   EXPECT_TRUE(wire.ReadUntil("at last").starts_with("HTTP/1.1 200"));
   EXPECT_TRUE(wire.IsClosed());
+}
+
+// Like a load balancer, the kernel picks one of a port's listeners by the client's port.
+TEST(HttpClient, GetsPastADeadServerBehindOneAddress) {
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  std::vector<pollfd> listeners(6);
+  for (pollfd& listener : listeners) {
+    listener = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN};
+    const int on = 1;
+    socklen_t size = sizeof(address);
+    ASSERT_EQ(setsockopt(listener.fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)), 0);
+    ASSERT_EQ(bind(listener.fd, reinterpret_cast<sockaddr*>(&address), size), 0);
+    ASSERT_EQ(getsockname(listener.fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
+    ASSERT_EQ(listen(listener.fd, SOMAXCONN), 0);
+  }
+  sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+  const sock_fprog filter{1, &drop};
+  ASSERT_EQ(setsockopt(listeners[0].fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+
+  Client client;
+  int missing = 24;
+  for (int i = 0; i < missing; ++i) {
+    client.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", ntohs(address.sin_port)),
+                       .timeout = std::chrono::minutes(1)},
+                      [](const absl::StatusOr<Response>&) {});
+  }
+  while (missing > 0 && poll(listeners.data(), listeners.size(), 30'000) > 0) {
+    for (const pollfd& listener : listeners) {
+      if (listener.revents == 0) continue;
+      close(accept4(listener.fd, nullptr, nullptr, SOCK_CLOEXEC));
+      --missing;
+    }
+  }
+  EXPECT_EQ(missing, 0);
+  for (const pollfd& listener : listeners) close(listener.fd);
 }
 
 TEST_F(HttpTest, ClientErrors) {

@@ -274,6 +274,7 @@ int Main(int argc, char** argv) {
       ->check(CLI::IsMember({"v1", "v1ttl", "v2"}))
       ->capture_default_str();
   app.add_option("--timeout", common.timeout_seconds, "Timeout of each call, in seconds")
+      ->each([&common](const std::string&) { common.timeout_given = true; })
       ->capture_default_str();
   app.add_option("--cacert", common.ca, "CA certificate (PEM); turns TLS on")
       ->envname("TIKV_CTL_CACERT");
