@@ -25,7 +25,7 @@ func TestPDRegionHealth(t *testing.T) {
 		})
 	}
 	addStoreOn("b")
-	awaitHealth("map[colocated:[map[label:host regions:1 value:a]] fewest_voters:3 regions:1 without_quorum:0]")
+	awaitHealth("map[colocated:[map[label:host regions:1 value:a]] fewest_voters:3 incomplete:false regions:1 without_quorum:0]")
 	reply, err := http.Get("http://" + c.PDs[0].Direct() + "/metrics")
 	succeed(t, err)
 	defer reply.Body.Close()
@@ -34,5 +34,5 @@ func TestPDRegionHealth(t *testing.T) {
 	wants(t, string(page), "\npd_regions_without_quorum 0\n", "\npd_regions_colocated{label=\"host\"} 1\n",
 		"\npd_regions_colocated{label=\"zone\"} 0\n")
 	addStoreOn("c")
-	awaitHealth("map[colocated:[] fewest_voters:3 regions:1 without_quorum:0]")
+	awaitHealth("map[colocated:[] fewest_voters:3 incomplete:false regions:1 without_quorum:0]")
 }

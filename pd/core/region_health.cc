@@ -40,6 +40,7 @@ RegionHealth SummarizeHealth(const RegionTable& regions,
   CHECK_EQ(counts.levels.size(), location_labels.size());
   RegionHealth health;
   health.regions = regions.size();
+  health.incomplete = !regions.Covered();
   health.without_quorum = counts.without_quorum;
   health.fewest_voters = counts.voters.Smallest();
   for (size_t i = 0; i < location_labels.size(); ++i) {

@@ -23,6 +23,7 @@ struct RegionHealth {
   };
 
   uint64_t regions = 0;
+  bool incomplete = false;  // Some keys are in no known region, as under a new leader.
   // Regions without a majority of voters on stores that send heartbeats.
   uint64_t without_quorum = 0;
   // Of any region; 0 without regions. Below max-replicas, replicas are still being added.

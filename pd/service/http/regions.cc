@@ -325,6 +325,7 @@ void HealthOfRegions(Api& api, const CallPtr& call) {
         {{"label", entry.label}, {"value", entry.value}, {"regions", entry.regions}});
   }
   call->Reply({{"regions", health.regions},
+               {"incomplete", health.incomplete},
                {"without_quorum", health.without_quorum},
                {"fewest_voters", health.fewest_voters},
                {"colocated", std::move(colocated)}});
