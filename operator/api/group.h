@@ -242,7 +242,8 @@ struct StoreStatus : InstanceStatus {
   std::optional<Eviction> eviction;
   std::optional<Drain> drain;
   std::optional<Removal> removal;
-  std::string progress;  // For people: "filling 40%, 12m left".
+  std::string progress;                      // For people: "filling 40%, 12m left".
+  std::vector<std::string> topology_labels;  // The names of those that the operator has set in PD.
 
   template <class F>
   void Fields(F& f) {
@@ -254,6 +255,7 @@ struct StoreStatus : InstanceStatus {
     f("drain", drain);
     f("removal", removal);
     f("progress", progress);
+    f("topologyLabels", topology_labels);
   }
   friend bool operator==(const StoreStatus&, const StoreStatus&) = default;
 };

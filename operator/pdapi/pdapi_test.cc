@@ -7,6 +7,7 @@
 #include "lib/http/router.h"
 #include "lib/http/server.h"
 #include "operator/pdapi/client.h"
+#include "operator/pdapi/read.h"
 
 namespace tikv_operator::pdapi {
 namespace {
@@ -267,6 +268,18 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
   pd_.Answer("DELETE store/4", "\"not enough stores\"", 400);
   EXPECT_THAT(std::string(tikv::Message(Do(&http_, pd_.url(), RemoveStore{4}))),
               HasSubstr("not enough stores"));
+}
+
+TEST(StopObstacles, NameWhoeverElseHoldsAReservation) {
+  const api::Json answer = api::Json::parse(R"({
+      "stores": [{"id": 4, "count": 2, "regions": [{"id": 7, "reason": "no quorum"}]}],
+      "reservations": [{"store": 5, "holder": "patching"}, {"store": 6, "holder": "operator-6"}]})");
+  Picture picture;
+  absl::Status error;
+  ReadStopObstacles(api::Reader(answer, "", &error), &picture);
+  EXPECT_TRUE(picture.stop_obstacles.at(4).ends_with("; " + picture.stop_obstacles.at(5)));
+  EXPECT_EQ(picture.stop_obstacles.at(5), "patching has reserved store 5 with ok-to-stop");
+  EXPECT_FALSE(picture.stop_obstacles.contains(6));
 }
 
 }  // namespace

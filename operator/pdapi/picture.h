@@ -78,6 +78,7 @@ struct RegionHealth {
   int64_t without_quorum = 0;
   std::vector<ColocatedRegions> colocated;  // Largest first.
   int64_t fewest_voters = 0;                // Of any region.
+  bool incomplete = false;                  // PD knows no region for some keys.
 };
 
 // How far a backup log has been written, or applied.

@@ -123,12 +123,21 @@ void ReadMaintenance(const Reader& answer, Picture* picture) {
 }
 
 void ReadStopObstacles(const Reader& answer, Picture* picture) {
+  std::string reserved;
+  for (const Reader& one : answer.Items("reservations")) {
+    const std::string holder = one.Get("holder");
+    const auto id = one.Get<uint64_t>("store");
+    if (holder == fmt::format("operator-{}", id)) continue;
+    std::string& obstacle = picture->stop_obstacles[id];
+    obstacle = fmt::format("{} has reserved store {} with ok-to-stop", holder, id);
+    reserved = "; " + obstacle;
+  }
   for (const Reader& store : answer.Items("stores")) {
     const std::vector<Reader> regions = store.Items("regions");
     if (regions.empty()) continue;
     picture->stop_obstacles[store.Get<uint64_t>("id")] =
-        fmt::format("{} regions need this store; in region {}, {}", store.Get<int64_t>("count"),
-                    regions[0].Get<uint64_t>("id"), regions[0].Get("reason"));
+        fmt::format("{} regions need this store; in region {}, {}{}", store.Get<int64_t>("count"),
+                    regions[0].Get<uint64_t>("id"), regions[0].Get("reason"), reserved);
   }
 }
 
@@ -173,6 +182,7 @@ void ReadRegionHealth(const Reader& answer, Picture* picture) {
   answer("regions", health.regions);
   answer("without_quorum", health.without_quorum);
   answer("fewest_voters", health.fewest_voters);
+  answer("incomplete", health.incomplete);
   for (const Reader& item : answer.Items("colocated")) {
     health.colocated.push_back(
         {item.Get("label"), item.Get("value"), item.Get<int64_t>("regions")});

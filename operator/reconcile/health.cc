@@ -158,17 +158,20 @@ Finding IsAvailable(const Pass& pass) {
   for (const Store& store : pass.stores) {
     if (store.pd == nullptr || store.removed) continue;
     const bool serves = store.up() || (store.pd->state == "Offline" && store.ready());
-    ++(serves ? up : away);
+    ++(serves && !pass.IsOnDeletedNode(store) ? up : away);
   }
   const std::optional<pdapi::RegionHealth>& health = pass.seen.pd->health;
   if (health && health->without_quorum > 0) {
     return {false, "QuorumLost",
-            fmt::format("{} of {} regions have lost the majority of their replicas",
-                        health->without_quorum, health->regions)};
+            fmt::format("{} of {} regions have lost the majority of their replicas{}",
+                        health->without_quorum, health->regions,
+                        health->incomplete ? ", and others have not reported to PD" : "")};
   }
   if (up == 0) return {false, "NoStores", "no store is up"};
-  // An older PD does not count regions.
-  if (!health && away > (pass.cluster.spec.max_replicas - 1) / 2) {
+  // An older PD counts no regions, and a new leader only those that it has heard of.  Any PD needs
+  // 20 s to notice a store that went with its node.
+  const bool doubtful = !health || health->incomplete || 2 * up <= health->fewest_voters;
+  if (doubtful && away > (pass.cluster.spec.max_replicas - 1) / 2) {
     return {false, "StoresAway", fmt::format("{} stores are unavailable", away)};
   }
   return {true, "Serving", ""};

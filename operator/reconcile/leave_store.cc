@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/placement.h"
 #include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/rules.h"
@@ -76,6 +77,8 @@ std::string WhyNotNow(const Pass& pass, const Store& leaving) {
     if (store.status.eviction && leaving.up()) return "leaders are kept off " + store.meta.name;
     if (store.status.removal) return store.meta.name + " is being removed";
     if (store.pd == nullptr && !store.leaving()) return store.meta.name + " has not come up yet";
+    if (store.up() && !std::ranges::includes(store.pd->labels, TopologyLabelsOf(pass, store)))
+      return store.meta.name + " has not been labeled yet";
   }
   return "";
 }

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/health.h"
+#include "operator/reconcile/steps.h"
 #include "operator/reconcile/testing/world.h"
 
 namespace tikv_operator::reconcile {
@@ -126,6 +128,10 @@ TEST_P(LocalVolumes, AReplacementWaitsInTheZoneThatTheRulesNeed) {
   EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "");
   EXPECT_EQ(world_.Condition("Blocked"), "True: NoNodeFits");
   nodes_["late"] = {"z3"};
+  for (int pass = 0; pass < 50; ++pass) {
+    world_.Run(1);
+    ASSERT_NE(world_.Condition("Blocked"), "True: CannotRemoveStore");
+  }
   Apply();
   EXPECT_EQ(world_.NodeOf("basic-tikv-3"), "late");
   EXPECT_EQ(world_.Instances("TikvStore"), "basic-tikv-0 basic-tikv-1 basic-tikv-3");
@@ -153,6 +159,7 @@ TEST_P(LocalVolumes, ReplacementsWaitForAThirdNodeUnlessTheyMayShare) {
     world_.Skip(absl::Minutes(10));
   }
   EXPECT_EQ(Apply(), "False: NoNodeFits") << world_.Log();
+  EXPECT_THAT(world_.Message("Blocked"), HasSubstr("repairColocation"));
   EXPECT_EQ(PodsOn("a") + PodsOn("b"), 4);
   nodes_["late"] = {"z1"};
   EXPECT_EQ(Apply(), "True: AsWanted") << world_.Log();
@@ -177,10 +184,25 @@ TEST_P(LocalVolumes, ReplacementsFromAnUnreachableNodeWaitForAThirdToo) {
 }
 
 TEST_P(LocalVolumes, ALabelThatLeavesTheTopologyLeavesTheStores) {
+  nodes_["c"] = {};  // It loses its zone first.
+  Apply();
   Apply(R"({"topology": [{"name": "host", "nodeLabel": "kubernetes.io/hostname"}]})");
   const Observed seen = world_.Look();
   for (const pdapi::Store& store : seen.pd->stores)
     EXPECT_THAT(store.labels, testing::ElementsAre(testing::Key("host")));
+}
+
+TEST_P(LocalVolumes, AvailabilityDoesNotWaitForPdToNoticeDeletedNodes) {
+  Observed seen = world_.Look();
+  seen.pd->health->fewest_voters = 3;
+  const auto delete_node = [&seen] {
+    seen.nodes.pop_back();
+    Pass pass(seen);
+    LearnFromPd(pass);
+    return IsAvailable(pass).reason;
+  };
+  EXPECT_EQ(delete_node(), "Serving");
+  EXPECT_EQ(delete_node(), "StoresAway");
 }
 
 }  // namespace

@@ -119,25 +119,6 @@ bool WaitsInOutdatedZones(const Pass& pass, const Instance& instance) {
          zones != absl::StrJoin(ZonesOfReplacement(pass, instance), ",");
 }
 
-// It takes over from the third of three nodes with local volumes.  On one of the other two it would
-// form a majority, which would be lost when that node is replaced next.
-bool NeedsThirdNode(const Pass& pass, const Instance& instance) {
-  const api::ClusterSpec& spec = pass.cluster.spec;
-  if (!spec.failover.repair_colocation || !IsNew(instance) ||
-      (instance.component == spec::kTikv && spec.max_replicas < 3))
-    return false;
-  std::set<std::string> staying, going;
-  for (const Instance* other : pass.Instances()) {
-    if (other->component != instance.component || other->local_node.empty() || other == &instance)
-      continue;
-    (other->home == nullptr || other->leaving() ? going : staying).insert(other->local_node);
-  }
-  // A dead member is removed before its replacement has a node.
-  const bool succeeds_member = instance.component == spec::kPd && pass.members.size() == 3 &&
-                               spec::OrdinalOf(instance.meta.name) >= 3;
-  return staying.size() == 2 && (succeeds_member || !std::ranges::includes(staying, going));
-}
-
 }  // namespace
 
 std::string DomainOf(const Pass& pass, const Instance& instance, const std::string& node_label) {
@@ -147,6 +128,15 @@ std::string DomainOf(const Pass& pass, const Instance& instance, const std::stri
   }
   // An operator that is confined to namespaces sees no nodes.
   return pass.seen.nodes.empty() && node_label == spec::kHostnameLabel ? instance.pod->node : "";
+}
+
+std::map<std::string, std::string> TopologyLabelsOf(const Pass& pass, const Store& store) {
+  std::map<std::string, std::string> out;
+  for (const api::TopologyLabel& label : pass.cluster.spec.topology) {
+    const std::string value = DomainOf(pass, store, label.node_label);
+    if (!value.empty()) out[label.name] = value;
+  }
+  return out;
 }
 
 std::vector<Colocation> FindColocations(const Pass& pass) {
@@ -165,6 +155,23 @@ std::optional<Colocation> FindColocation(const Pass& pass) {
   const auto avoidable =
       std::ranges::find_if(all, [](const Colocation& one) { return !one.movable.empty(); });
   return avoidable != all.end() ? *avoidable : all.front();
+}
+
+bool NeedsThirdNode(const Pass& pass, const Instance& instance) {
+  const api::ClusterSpec& spec = pass.cluster.spec;
+  if (!spec.failover.repair_colocation || !IsNew(instance) ||
+      (instance.component == spec::kTikv && spec.max_replicas < 3))
+    return false;
+  std::set<std::string> staying, going;
+  for (const Instance* other : pass.Instances()) {
+    if (other->component != instance.component || other->local_node.empty() || other == &instance)
+      continue;
+    (other->home == nullptr || other->leaving() ? going : staying).insert(other->local_node);
+  }
+  // A dead member is removed before its replacement has a node.
+  const bool succeeds_member = instance.component == spec::kPd && pass.members.size() == 3 &&
+                               spec::OrdinalOf(instance.meta.name) >= 3;
+  return staying.size() == 2 && (succeeds_member || !std::ranges::includes(staying, going));
 }
 
 void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {

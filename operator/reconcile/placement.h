@@ -1,6 +1,7 @@
 // Where instances run: which failure domains they share, and where a new pod may go.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,8 @@ constexpr absl::Duration kSchedulingTime = absl::Minutes(1);
 
 // The value of that label on the instance's node; empty if it is not known.
 std::string DomainOf(const Pass& pass, const Instance& instance, const std::string& node_label);
+// The labels of spec.topology that the store's node has values for.
+std::map<std::string, std::string> TopologyLabelsOf(const Pass& pass, const Store& store);
 
 // The instances of a component are on too few hosts or zones to keep a majority out of each.
 struct Colocation {
@@ -27,6 +30,10 @@ struct Colocation {
 std::vector<Colocation> FindColocations(const Pass& pass);
 // The one to report.
 std::optional<Colocation> FindColocation(const Pass& pass);
+
+// It takes over from the third of three nodes with local volumes.  On one of the other two it would
+// form a majority, which would be lost when that node is replaced next.
+bool NeedsThirdNode(const Pass& pass, const Instance& instance);
 
 // Sets the spread of the instance's next pod.  It is required only of a new instance, because a
 // volume may tie the others to their nodes.  A replacement also gets the zones where the placement

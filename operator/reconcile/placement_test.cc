@@ -61,8 +61,9 @@ TEST_F(Placement, RunsOnOneNodeAndSpreadsWhenMoreCome) {
   EXPECT_EQ(world_.Condition("Degraded"), "True: ReplicasColocated");
   EXPECT_THAT(NodesOf("tikv"), testing::Each("a"));
   world_.EditSpec(R"({"failover": null})");
-  Wait();
-  Wait();
+  for (int pass = 0; pass < 2000 && (pass < 5 || world_.Condition("Ready") != "True: AsWanted");
+       ++pass)
+    world_.Run(1);
   ExpectApart();
 }
 

@@ -72,14 +72,21 @@ void Converge(Pass& pass) {
     return RunSteps(pass, {Recover, RunPods, MaintainVolumes, RestoreData, RunStandby,
                            ScheduleBackups, RunBackups, DeleteOldJobs});
   }
-  RunSteps(pass, {LearnFromPd,     RecoverPd,        Recover,        ReplaceLostVolumes,
-                  ReplaceLost,     RepairColocation, KeepLeadersOff, GuardPods,
-                  ScalePd,         ScaleStores,      LetMembersGo,   LetStoresGo,
-                  RunPods,         CompareConfigs,   WatchRollout,   RestartMembers,
-                  RestartStores,   TunePd,           WriteRules,     ChangeConfigs,
-                  MaintainVolumes, RestoreData,      RunStandby,     ScheduleBackups,
-                  RunBackups,      DeleteOldJobs,    RunTidb,        RepairMetadata,
-                  AutoscaleStores});
+  RunSteps(pass, {LearnFromPd,     RecoverPd,
+                  Recover,         ReplaceLostVolumes,
+                  ReplaceLost,     RepairColocation,
+                  KeepLeadersOff,  GuardPods,
+                  ScalePd,         ScaleStores,
+                  LetMembersGo,    LetStoresGo,
+                  RunPods,         CompareConfigs,
+                  WatchRollout,    RestartMembers,
+                  RestartStores,   TunePd,
+                  WriteRules,      ChangeConfigs,
+                  MaintainVolumes, RestoreData,
+                  RunStandby,      ScheduleBackups,
+                  RunBackups,      DeleteOldJobs,
+                  RunTidb,         RepairMetadata,
+                  AutoscaleStores, AwaitColocationRepair});
 }
 
 // Pods that are evicted from a paused cluster come back, from the accepted spec.

@@ -389,6 +389,8 @@ TEST(Reconcile, AsksAboutRegionsRatherThanStores) {
   seen.pd->stores[0].state = seen.pd->stores[1].state = "Up";
   EXPECT_EQ(ConditionOf(seen, "Ready"), "False: QuorumLost");
   seen.pd->stores[0].state = seen.pd->stores[1].state = "Disconnected";
+  seen.pd->health = {.regions = 1, .incomplete = true};  // A new leader.
+  EXPECT_EQ(ConditionOf(seen, "Available"), "False: StoresAway");
   seen.pd->health.reset();  // An older PD.
   EXPECT_EQ(ConditionOf(seen, "Available"), "False: StoresAway");
   EXPECT_EQ(ConditionOf(seen, "Degraded"), "True: StoresAway");

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "operator/reconcile/health.h"
+#include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -83,11 +84,13 @@ void ReportUnschedulable(Pass& pass) {
     if (instance->leaving() || !StaysUnready(pass, *instance) || !instance->pod->unschedulable)
       continue;
     const std::string& name = instance->meta.name;
-    const std::string remedy =
+    std::string remedy =
         instance->local_node.empty()
             ? "add a node that fits it"
             : fmt::format("make room on node {}, or run `kubectl tikv decommission {}`",
                           instance->local_node, name);
+    if (NeedsThirdNode(pass, *instance))
+      remedy += ", or set spec.failover.repairColocation to false to let it share one";
     return pass.Block("NoNodeFits", fmt::format("{} cannot be scheduled: {}. {}", name, remedy,
                                                 instance->pod->trouble));
   }

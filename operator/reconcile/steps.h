@@ -58,6 +58,9 @@ bool LostVolume(const Instance& instance);
 void ReplaceLost(Pass& pass);
 // Replaces an instance that shares a host or zone with too many others, if a free one exists.
 void RepairColocation(Pass& pass);
+// Keeps the cluster from being ready while such a repair is due, since Ready is the signal to take
+// the next node away.
+void AwaitColocationRepair(Pass& pass);
 
 // Moves leaders off stores whose nodes are about to be emptied, and where people ask for it.
 void KeepLeadersOff(Pass& pass);

@@ -1,7 +1,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
 
 #include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
@@ -9,30 +8,11 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-// Removes PD's location labels that are not among those `kept`.  A value that the store's node does
-// not have was set by somebody else, and stays.
-void UnlabelStores(Pass& pass, const std::vector<std::string>& kept) {
-  for (const Store& store : pass.stores) {
-    if (store.pd == nullptr || store.removed || store.pod == nullptr) continue;
-    std::set<std::string> of_node = {store.pod->node};
-    if (const api::Node* node = FindByName(pass.seen.nodes, store.pod->node)) {
-      for (const auto& [name, value] : node->meta.labels) of_node.insert(value);
-    }
-    for (const auto& [name, value] : store.pd->labels) {
-      const bool dropped =
-          std::ranges::count(pass.seen.pd->location_labels, name) > std::ranges::count(kept, name);
-      if (dropped && of_node.contains(value))
-        pass.Do(PdCall{pdapi::DeleteLabel{store.pd->id, name}});
-    }
-  }
-}
-
 void TuneReplication(Pass& pass) {
   std::vector<std::string> labels;
   for (const api::TopologyLabel& label : pass.cluster.spec.topology) labels.push_back(label.name);
   const pdapi::Picture& pd = *pass.seen.pd;
   if (pd.max_replicas == pass.cluster.spec.max_replicas && pd.location_labels == labels) return;
-  UnlabelStores(pass, labels);  // First, since only the difference in PD shows that it is due.
   pass.Do(PdCall{pdapi::SetReplication{pass.cluster.spec.max_replicas, labels}});
 }
 
@@ -64,14 +44,24 @@ void AdmitUnlabeledStores(Pass& pass) {
                 "from spec.topology after they have registered"});
 }
 
-// Where the store's machine stands, as far as the machine tells.
-std::map<std::string, std::string> PlaceOf(const Pass& pass, const Store& store) {
-  std::map<std::string, std::string> out;
-  for (const api::TopologyLabel& label : pass.cluster.spec.topology) {
-    const std::string value = DomainOf(pass, store, label.node_label);
-    if (!value.empty()) out[label.name] = value;
+// Labels that somebody else has set stay.
+void LabelStore(Pass& pass, Store* store) {
+  std::vector<std::string>& managed = store->status.topology_labels;
+  const auto dropped = [&pass](const std::string& name) {
+    return std::ranges::count(pass.cluster.spec.topology, name, &api::TopologyLabel::name) == 0;
+  };
+  std::erase_if(managed, [&](const std::string& name) {
+    return dropped(name) && !store->pd->labels.contains(name);
+  });
+  for (const std::string& name : managed) {
+    if (dropped(name)) pass.Do(PdCall{pdapi::DeleteLabel{store->pd->id, name}});
   }
-  return out;
+  std::map<std::string, std::string> labels = TopologyLabelsOf(pass, *store);
+  for (const auto& [name, value] : labels) {
+    if (std::ranges::count(managed, name) == 0) managed.push_back(name);
+  }
+  if (!std::ranges::includes(store->pd->labels, labels))
+    pass.Do(PdCall{pdapi::SetLabels{store->pd->id, std::move(labels)}});
 }
 
 }  // namespace
@@ -83,16 +73,10 @@ void TunePd(Pass& pass) {
   TuneGc(pass);
   pass.BeginTask();
   AdmitUnlabeledStores(pass);
-  for (const Store& store : pass.stores) {
+  for (Store& store : pass.stores) {
     if (store.pd == nullptr || store.removed) continue;
-    std::map<std::string, std::string> place = PlaceOf(pass, store);
-    const bool known = std::all_of(place.begin(), place.end(), [&](const auto& label) {
-      const auto it = store.pd->labels.find(label.first);
-      return it != store.pd->labels.end() && it->second == label.second;
-    });
-    if (known) continue;
     pass.BeginTask();
-    pass.Do(PdCall{pdapi::SetLabels{store.pd->id, std::move(place)}});
+    LabelStore(pass, &store);
   }
 }
 

@@ -94,6 +94,7 @@ spec:
                     node: {type: string, description: 'The cordoned node, or "*" if the eviction was requested.'}
                     since: {type: string, format: date-time, description: Start time.}
                 progress: {type: string, description: 'How far filling, draining or repair has come, and the time left.'}
+                topologyLabels: {type: array, items: {type: string}, description: Names of the labels that the store has from spec.topology.}
                 removal:
                   description: Present while the store's data is moving to other stores.
                   type: object
