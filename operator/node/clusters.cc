@@ -135,7 +135,10 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Tas
     const absl::Status status = Carry(owner, action, memory);
     if (status.ok()) continue;
     absl::Status failed = tikv::Annotate(status, reconcile::Describe(action));
-    if (!OnlyHasToBeTriedAgain(status)) {
+    // The Service may still list a dead member.  If PD stays silent, the next look reports that.
+    const bool pd_silent =
+        std::holds_alternative<reconcile::PdCall>(action) && absl::IsDeadlineExceeded(status);
+    if (!OnlyHasToBeTriedAgain(status) && !pd_silent) {
       memory->failures.push_back({task.subject, reconcile::FailureReason(action, status),
                                   std::string(tikv::Message(failed))});
     }

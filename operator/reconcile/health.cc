@@ -6,6 +6,7 @@
 
 #include "operator/reconcile/capacity.h"
 #include "operator/reconcile/placement.h"
+#include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -53,6 +54,15 @@ bool IsDown(const Pass& pass, const Member& member) {
          pass.now >= ready->last_transition + kRestartTime;
 }
 
+bool PdLostQuorumWithNodes(const Pass& pass) {
+  int64_t left = 0, gone = 0;
+  for (const Member& member : pass.members) {
+    if (member.id.empty() || HasLeftPd(pass, member)) continue;
+    ++(pass.IsOnDeletedNode(member) || LostVolume(member) ? gone : left);
+  }
+  return gone > 0 && left <= gone;
+}
+
 }  // namespace
 
 void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, Finding finding,
@@ -84,13 +94,18 @@ Finding HasPodOnDeletedNode(const Pass& pass) {
 }
 
 Task WithdrawReadiness(const Observed& seen) {
-  const api::Condition* ready = api::FindCondition(seen.cluster.status.conditions, "Ready");
-  if (ready == nullptr || ready->status != "True") return {};
-  const Finding deleted = HasPodOnDeletedNode(Pass(seen));
-  if (!deleted.yes) return {};
+  const Pass pass(seen);
+  const Finding deleted = HasPodOnDeletedNode(pass);
   api::ClusterStatus status = seen.cluster.status;
-  SetCondition(seen.now, seen.cluster.meta, "Ready", {false, deleted.reason, deleted.message},
-               &status.conditions);
+  const auto withdraw = [&](std::string_view type) {
+    const api::Condition* before = api::FindCondition(status.conditions, type);
+    if (before == nullptr || before->status != "True") return;
+    SetCondition(seen.now, seen.cluster.meta, type, {false, deleted.reason, deleted.message},
+                 &status.conditions);
+  };
+  if (deleted.yes) withdraw("Ready");
+  if (deleted.yes && PdLostQuorumWithNodes(pass)) withdraw("Available");
+  if (status.conditions == seen.cluster.status.conditions) return {};
   return {{PutStatus{api::RefTo(seen.cluster), seen.cluster.meta.uid, api::ToJson(status)}}};
 }
 

@@ -24,7 +24,7 @@ Finding IsAvailable(const Pass& pass);
 Finding IsDegraded(const Pass& pass);
 Finding HasPodOnDeletedNode(const Pass& pass);
 // For a pass that has to wait for PD, which may have been on such a node: a task that only sets
-// Ready to false.  Empty if no node is deleted, or the cluster is not ready anyway.
+// Ready to false, and Available too if PD's majority was there.  Empty if that changes nothing.
 Task WithdrawReadiness(const Observed& seen);
 // One host or zone holds the majority of a region, or of PD's members.
 Finding AreReplicasColocated(const Pass& pass);

@@ -59,12 +59,19 @@ void CheckMember(Pass& pass, Member* member) {
   // An empty PD would begin another cluster, to which none of the data belongs.
   const bool all_lost = std::ranges::all_of(
       pass.members, [](const Member& m) { return m.id.empty() || LostVolume(m); });
+  const auto survivor = std::ranges::find_if(pass.members, [&](const Member& m) {
+    return !m.id.empty() && !LostVolume(m) && !pass.IsOnDeletedNode(m) && m.pod != nullptr &&
+           m.pod->runs;
+  });
+  const std::string recover = survivor == pass.members.end()
+                                  ? "`kubectl tikv recover-pd` on a member that has its data"
+                                  : "`kubectl tikv recover-pd " + survivor->meta.name + "`";
   pass.Block(
       "PdDataLost",
       fmt::format("the volume of {} is lost and PD has no quorum: restore the volume, or run {}",
                   member->meta.name,
                   all_lost ? fmt::format("`kubectl tikv rebuild-pd {}`", pass.cluster.meta.name)
-                           : "`kubectl tikv recover-pd` on a member that has its data"));
+                           : recover));
 }
 
 void CheckStore(Pass& pass, Store* store) {

@@ -108,7 +108,7 @@ TEST_P(LocalVolumes, ALostQuorumNamesTheCommandAndKeepsTheClaims) {
   world_.DeleteNode("b");
   world_.Skip(absl::ZeroDuration());
   Apply();
-  EXPECT_THAT(world_.Message("Blocked"), HasSubstr("kubectl tikv recover-pd"));
+  EXPECT_THAT(world_.Message("Blocked"), HasSubstr("kubectl tikv recover-pd basic-pd-2"));
   nodes_["a"] = {"z1"};
   nodes_["b"] = {"z2"};
   EXPECT_EQ(Apply(), "True: AsWanted") << world_.Log();
@@ -203,6 +203,17 @@ TEST_P(LocalVolumes, AvailabilityDoesNotWaitForPdToNoticeDeletedNodes) {
   };
   EXPECT_EQ(delete_node(), "Serving");
   EXPECT_EQ(delete_node(), "StoresAway");
+}
+
+TEST_P(LocalVolumes, AvailabilityIsWithdrawnWhileAPdWithoutQuorumIsAwaited) {
+  Observed seen = world_.Look();
+  seen.pd.reset();
+  for (const char* expected : {"True", "False"}) {
+    seen.nodes.pop_back();
+    const auto status = api::FromJson<api::ClusterStatus>(
+        std::get<PutStatus>(WithdrawReadiness(seen).actions.at(0)).status, "status");
+    EXPECT_EQ(api::FindCondition(status->conditions, "Available")->status, expected);
+  }
 }
 
 }  // namespace

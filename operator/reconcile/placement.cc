@@ -171,7 +171,8 @@ bool NeedsThirdNode(const Pass& pass, const Instance& instance) {
   // A dead member is removed before its replacement has a node.
   const bool succeeds_member = instance.component == spec::kPd && pass.members.size() == 3 &&
                                spec::OrdinalOf(instance.meta.name) >= 3;
-  return staying.size() == 2 && (succeeds_member || !std::ranges::includes(staying, going));
+  going.insert(staying.begin(), staying.end());
+  return staying.size() < 3 && (going.size() >= 3 || (succeeds_member && staying.size() == 2));
 }
 
 void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {

@@ -31,7 +31,7 @@ std::vector<Colocation> FindColocations(const Pass& pass);
 // The one to report.
 std::optional<Colocation> FindColocation(const Pass& pass);
 
-// It takes over from the third of three nodes with local volumes.  On one of the other two it would
+// It takes over from one of three nodes with local volumes.  On a remaining one it would
 // form a majority, which would be lost when that node is replaced next.
 bool NeedsThirdNode(const Pass& pass, const Instance& instance);
 

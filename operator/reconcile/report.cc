@@ -75,7 +75,8 @@ void ReportInstance(Pass& pass, const Instance& instance, bool serves,
 
 void ReportInstances(Pass& pass) {
   for (Member& member : pass.members) {
-    if (!pass.seen.pd && (member.pod == nullptr || !(member.pod->ready || member.pod->serves))) {
+    const bool runs = member.pod != nullptr && (member.pod->ready || member.pod->serves);
+    if (!pass.seen.pd && (!runs || pass.IsOnDeletedNode(member))) {
       member.status.leader = false;
       if (member.status.state == "Healthy") member.status.state = "Unhealthy";
     }
