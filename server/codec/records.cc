@@ -219,6 +219,10 @@ WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {
   return write;
 }
 
+WriteRecord WriteRecord::LapsingRollback(uint64_t start_ts) {
+  return {.type = RecordType::kRollback, .start_ts = start_ts, .short_value = "o"};
+}
+
 std::string WriteRecord::Encode() const {
   std::string out = StartRecord(type, short_value ? short_value->size() : 0);
   PutVarint(&out, start_ts);

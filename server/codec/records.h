@@ -126,6 +126,10 @@ struct WriteRecord {
   // A later rollback on the key replaces this one, unless it is protected.
   static WriteRecord Rollback(uint64_t start_ts, bool is_protected);
   bool replaceable() const { return type == RecordType::kRollback && !short_value.has_value(); }
+  // Of an optimistic primary: protected until many later ones follow it.  Releases up to 0.2.0 read
+  // it as protected for good.
+  static WriteRecord LapsingRollback(uint64_t start_ts);
+  bool lapses() const { return type == RecordType::kRollback && short_value == "o"; }
   bool operator==(const WriteRecord&) const = default;
 
   std::string Encode() const;

@@ -47,7 +47,9 @@ Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit
 }
 
 Refusal MvccWriter::Rollback(const TxnKey& key, uint64_t start_ts, bool protect) {
+  bool lapses = false;
   if (const std::optional<LockRecord> lock = reader_->LockOf(key, start_ts)) {
+    lapses = !protect && lock->for_update_ts == 0 && lock->generation == 0;
     DeleteValue(key, *lock);
     Unlock(key, *lock);
     // The primary's record is the transaction's outcome, which resolvers must be able to find.
@@ -58,11 +60,25 @@ Refusal MvccWriter::Rollback(const TxnKey& key, uint64_t start_ts, bool protect)
     const TxnHistory history = reader_->History(key, start_ts);
     if (history.commit_ts != 0) return Abort("Committed", key, start_ts);
   }
-  PutRollback(key, start_ts, protect);
+  PutRollback(key, protect && lapses ? WriteRecord::LapsingRollback(start_ts)
+                                     : WriteRecord::Rollback(start_ts, protect));
   return {};
 }
 
-void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect) {
+// The newer records stop a late prewrite of that transaction just as well.  All that is lost is a
+// quick answer for resolvers, who then wait until its other locks expire.
+void MvccWriter::DeleteLapsedRollback(const TxnKey& key, uint64_t below_ts) {
+  constexpr int kKept = 16;
+  int newer = 0;
+  reader_->WalkVersions(key, below_ts, [&](const Version& version) {
+    if (++newer == kKept && version.lapses()) DeleteVersion(key, version);
+    return newer < kKept && version.type == RecordType::kRollback;
+  });
+}
+
+void MvccWriter::PutRollback(const TxnKey& key, const WriteRecord& record) {
+  const uint64_t start_ts = record.start_ts;
+  const bool protect = !record.replaceable();
   std::optional<Version> last = reader_->Newest(key, start_ts);
   if (last && last->commit_ts == start_ts) {
     if (!protect || last->overlapped_rollback) return;
@@ -74,8 +90,10 @@ void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect)
     if (!last->replaceable()) return;
   } else if (last && last->replaceable()) {
     DeleteVersion(key, *last);  // Or readers of a contended key would step over thousands.
+  } else if (last && last->type == RecordType::kRollback) {
+    DeleteLapsedRollback(key, start_ts);
   }
-  Put(engine::Cf::kWrite, key.At(start_ts), WriteRecord::Rollback(start_ts, protect).Encode());
+  Put(engine::Cf::kWrite, key.At(start_ts), record.Encode());
 }
 
 void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {

@@ -87,7 +87,8 @@ class MvccWriter {
   // The key's shared lock as this command has left it; without holders if there is none.
   LockRecord& SharedLock(const TxnKey& key);
   void DeleteVersion(const TxnKey& key, const Version& version);
-  void PutRollback(const TxnKey& key, uint64_t start_ts, bool protect);
+  void PutRollback(const TxnKey& key, const WriteRecord& record);
+  void DeleteLapsedRollback(const TxnKey& key, uint64_t below_ts);
   template <class Record>
   void DeleteValue(const TxnKey& key, const Record& record);
   void Put(engine::Cf cf, std::string_view key, std::string_view value);

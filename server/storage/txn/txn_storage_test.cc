@@ -177,6 +177,19 @@ TEST_F(TxnStorageTest, SmallRequestsMakeNoHugeWritesOrReplies) {
   EXPECT_THAT(Call<BatchGetResponse>(many).error().abort(), HasSubstr("ResultTooLarge"));
 }
 
+TEST_F(TxnStorageTest, RollbacksOfAnOptimisticPrimaryDoNotPileUp) {
+  Write(5, "a", "kept");
+  Check(9, "a");  // A resolver's decision stays.
+  for (uint64_t ts = 10; ts < 110; ++ts) {
+    ASSERT_EQ(Call<PrewriteResponse>(Puts(ts, {"a"})).errors_size(), 0);
+    Rollback(ts, "a");
+  }
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 2 + 16);
+  EXPECT_TRUE(Call<PrewriteResponse>(Puts(10, {"a"})).errors(0).has_conflict());
+  EXPECT_TRUE(Commit(10, 120, "a").has_error());
+  EXPECT_EQ(Get(130, "a"), "kept");
+}
+
 TEST_F(TxnStorageTest, ARetriedPrewriteOfAnUnlockedKeyYieldsToCommitsButNotToRollbacks) {
   Write(20, "a", "other");
   for (const char* key : {"a", "b"}) Rollback(30, key);
