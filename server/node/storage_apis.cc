@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/backup/raw_keys.h"
+#include "server/coprocessor/types/eval_context.h"
 #include "server/coprocessor/types/sql_mode.h"
 #include "server/metrics/store_metrics.h"
 
@@ -15,7 +16,10 @@ size_t RequestMemoryLimit(const NodeConfig& config) {
 
 void ConfigureCoprocessor(const NodeConfig& config, copr::EndpointSettings* settings) {
   settings->memory_limit = RequestMemoryLimit(config);
-  settings->sql_mode = copr::ParseSqlMode(config.coprocessor.sql_mode).value();  // Validated.
+  const std::string& mode = config.coprocessor.sql_mode;  // Validated.
+  const bool stated = mode != CoprocessorConfig().sql_mode;
+  settings->sql_mode =
+      copr::ParseSqlMode(mode).value() | (stated ? 0 : copr::Session::kGuessedMode);
   settings->week_format = static_cast<int>(config.coprocessor.default_week_format);
 }
 

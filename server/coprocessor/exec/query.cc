@@ -23,6 +23,19 @@ class Scan final : public BatchExecutor {
   void Push(Batch& batch) override { Emit(batch); }
 };
 
+// A write that tolerates truncation has either a lax mode or IGNORE, and TiDB does not say which.
+// The wrong guess would change the wrong rows.
+void RefuseWriteOnGuessedMode(EvalContext* context) {
+  const Session& session = context->session();
+  if (session.mode_decided && session.has_mode(Session::kGuessedMode) &&
+      session.has_flag(Session::kInInsert | Session::kInUpdateOrDelete) &&
+      session.has_flag(Session::kIgnoreTruncate | Session::kTruncateAsWarning)) {
+    context->Fail(ErrorCode::kUnknown,
+                  "the rows that this statement writes depend on sql_mode, which TiDB does not "
+                  "send: set coprocessor.sql-mode on every store to what SELECT @@sql_mode prints");
+  }
+}
+
 class QueryHandler final : public Handler {
  public:
   QueryHandler(const Session& session, const HandlerOptions& options)
@@ -207,6 +220,7 @@ absl::StatusOr<std::string> QueryHandler::Finish(Duration scan_time) {
     if (!context_.failed()) executor->Flush();
     if (summaries_ > 0) flush_times_.push_back(context_.clock().Now() - begin);
   }
+  RefuseWriteOnGuessedMode(&context_);
   const auto describe = [](const SqlError& error, tipb::Error* out) {
     out->set_code(static_cast<int>(error.code));
     out->set_msg(error.message);

@@ -267,6 +267,20 @@ TEST_F(QueryTest, ZeroDatesFollowTheAssumedModeUnlessTheFlagsContradictIt) {
   EXPECT_EQ(run("TRADITIONAL", Session().flags), "0");
 }
 
+TEST_F(QueryTest, ALaxWriteIsRefusedOnceItsRowsDependOnAGuessedMode) {
+  const std::string year = Function("Year", {Function("CastStringAsTime", {Ref(2)}, 10)});
+  tipb::DAGRequest plan = Plan({"tp: TypeProjection Projection {exprs " + year + "}"}, {0});
+  plan.set_flags(Session::kInUpdateOrDelete | Session::kIgnoreZeroInDate |
+                 Session::kTruncateAsWarning);
+  options_.sql_mode |= Session::kGuessedMode;
+  Insert(1, "2020-05-06");
+  EXPECT_EQ(Run(plan), "2020");
+  Insert(2, "0000-00-00");
+  EXPECT_EQ(Run(plan), "error 1105");
+  options_.sql_mode = 0;
+  EXPECT_EQ(Run(plan), "2020 0");
+}
+
 TEST_F(QueryTest, ALargeRegexpRunsAndDoesNotEndThePage) {
   Insert(1, "abc 1");
   Insert(2, "a!");

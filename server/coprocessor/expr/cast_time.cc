@@ -51,7 +51,7 @@ std::optional<DateTime> CastStringAsTime(const Call& call, std::string_view text
     return context.Truncated(ErrorCode::kIncorrectDateTimeValue,
                              "Incorrect datetime value: '{:.512}'", text);
   }
-  if (time.value && time.value->is_zero() && context.session().has_mode(Session::kNoZeroDate)) {
+  if (time.value && time.value->is_zero() && context.session().ModeDecides(Session::kNoZeroDate)) {
     return ReportTimeError(context, IncorrectValue("datetime", time.value->ToString()));
   }
   return FitDate(call, time.Report(context));

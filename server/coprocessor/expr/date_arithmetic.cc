@@ -14,8 +14,8 @@ namespace {
 TimeResult<DateTime> DateOperand(EvalContext& context, std::string_view text) {
   const SqlType type = IsDateOnly(text) ? SqlType::kDate : SqlType::kDateTime;
   TimeResult<DateTime> time = ParseDateTime(context, text, type, kMaxFsp);
-  if (time.value && context.session().has_mode(Session::kNoZeroDate) &&
-      (time.value->year() == 0 || time.value->has_zero_in_date())) {
+  if (time.value && (time.value->year() == 0 || time.value->has_zero_in_date()) &&
+      context.session().ModeDecides(Session::kNoZeroDate)) {
     return IncorrectValue("datetime", text);
   }
   return time;

@@ -279,7 +279,7 @@ class FromBinary final : public RowCall {
       return context().Fail(kCode, kMessage, Excerpt(bytes), CharsetName(type().charset));
     context().Warn(kCode, kMessage, Excerpt(bytes), CharsetName(type().charset));
     const bool strict =
-        context().session().has_mode(Session::kStrictTransTables | Session::kStrictAllTables);
+        context().session().ModeDecides(Session::kStrictTransTables | Session::kStrictAllTables);
     return strict ? std::nullopt : MaybeText(bytes);
   }
 

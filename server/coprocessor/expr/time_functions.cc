@@ -62,7 +62,7 @@ std::optional<std::string_view> MonthName(const Call& call, DateTime time) {
 
 std::optional<DateTime> DateOfTime(const Call& call, DateTime time) {
   const uint64_t mode = time.is_zero() ? Session::kNoZeroDate : Session::kNoZeroInDate;
-  if (time.has_zero_in_date() && call.context().session().has_mode(mode)) {
+  if (time.has_zero_in_date() && call.context().session().ModeDecides(mode)) {
     return RejectDate(call, time);
   }
   return time.ToDate();

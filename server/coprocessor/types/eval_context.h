@@ -36,11 +36,17 @@ struct Session {
   static constexpr uint64_t kNoZeroDate = 1 << 24;
   static constexpr uint64_t kErrorForDivisionByZero = 1 << 26;
   static constexpr uint64_t kAllowInvalidDates = uint64_t{1} << 32;
+  static constexpr uint64_t kGuessedMode = uint64_t{1} << 63;  // Ours: nobody has stated the mode.
   static constexpr uint64_t kDefaultSqlMode =
       kStrictTransTables | kNoZeroInDate | kNoZeroDate | kErrorForDivisionByZero;
 
   bool has_flag(uint64_t bits) const { return (flags & bits) != 0; }
   bool has_mode(uint64_t bits) const { return (sql_mode & bits) != 0; }
+  // As has_mode, for a value whose result depends on the answer.
+  bool ModeDecides(uint64_t bits) const {
+    mode_decided = true;
+    return has_mode(bits);
+  }
 
   // The defaults are those of a SELECT.
   uint64_t flags = kTruncateAsWarning | kInSelect | kOverflowAsWarning | kIgnoreZeroInDate |
@@ -51,6 +57,7 @@ struct Session {
   int div_precision_increment = 4;       // From 0 to 30.
   size_t max_allowed_packet = 64 << 20;  // A function whose result is longer returns NULL.
   size_t max_warnings = 1024;            // More are counted but not kept.
+  mutable bool mode_decided = false;
 };
 
 // The first error sticks.  After it, results are meaningless but safe to read, and whoever loops

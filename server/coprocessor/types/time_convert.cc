@@ -32,8 +32,8 @@ std::optional<SqlError> CheckDateFields(const Session& session, DateTime time) {
   if (time.order() > DateTime::FromFields({9999, 12, 31}, 23, 59, 59, 999'999).order()) {
     return NoSuchTime(time);
   }
-  const bool any_day = date.month == 0 || session.has_mode(Session::kAllowInvalidDates);
-  if (date.month > 12 || (!any_day && date.day > DaysInMonth(date.year, date.month))) {
+  if (date.month > 12 || (date.month != 0 && date.day > DaysInMonth(date.year, date.month) &&
+                          !session.ModeDecides(Session::kAllowInvalidDates))) {
     return IncorrectValue("datetime", fmt::format("{}-{}-{}", date.year, date.month, date.day));
   }
   return std::nullopt;
