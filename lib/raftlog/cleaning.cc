@@ -21,8 +21,7 @@ constexpr uint32_t kDropsPerAppend = 2;
 }  // namespace
 
 absl::Status RaftLog::Impl::EnsureRoom(uint64_t bytes) {
-  const bool fits = end_ + bytes <= active().file_size && !needs_new_segment_;
-  if (fits && !BUGGIFY("raftlog: an early new segment")) return absl::OkStatus();
+  if (HasRoom(bytes) && !BUGGIFY("raftlog: an early new segment")) return absl::OkStatus();
   const MonotonicTime begin = Now();
   // The next segment vouches for this one's end.
   RETURN_IF_ERROR(SyncActive());

@@ -65,6 +65,17 @@ absl::Status RaftLog::Impl::WriteRecord(LogBatch* batch) {
     return InvalidArgument("a raft log batch of {} bytes is too large", record.size());
   }
   RETURN_IF_ERROR(EnsureRoom(record.size()));
+  return Write(batch);
+}
+
+// Append has to run while there is cleaning to do.
+bool RaftLog::Impl::CanWrite(const LogBatch& batch) const {
+  return !batch.empty() && emptying_ == 0 && HasRoom(batch.record_.size()) && failed().ok();
+}
+
+absl::Status RaftLog::Impl::Write(LogBatch* batch) {
+  std::string& record = batch->record_;
+  CHECK(HasRoom(record.size()));
   Segment& segment = active();
   const bool timed = options_.observer != nullptr && records_++ % UpkeepObserver::kTimedOneIn == 0;
   const MonotonicTime begin = timed ? Now() : MonotonicTime();
@@ -93,11 +104,12 @@ absl::Status RaftLog::Impl::WriteRecord(LogBatch* batch) {
 }
 
 absl::Status RaftLog::Impl::SyncActive() {
-  if (durable_end_ == end_) return absl::OkStatus();
+  const uint64_t end = end_;
+  if (durable_end_ == end) return absl::OkStatus();
   absl::Status synced = active().file->SyncData();
   if (!synced.ok()) return Fail(synced);
-  durable_end_ = end_;
-  durable_place_ = (uint64_t{active().sequence} << 32) + end_;
+  durable_end_ = end;
+  durable_place_ = (uint64_t{active().sequence} << 32) + end;
   synced_batches_.fetch_add(1, std::memory_order_relaxed);
   return absl::OkStatus();
 }
@@ -141,6 +153,8 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(FileSystem* fs, Options o
 
 absl::Status RaftLog::Append(LogBatch* batch, bool sync) { return impl_->Append(batch, sync); }
 absl::Status RaftLog::Sync() { return impl_->Sync(); }
+bool RaftLog::CanWrite(const LogBatch& batch) const { return impl_->CanWrite(batch); }
+absl::Status RaftLog::Write(LogBatch* batch) { return impl_->Write(batch); }
 absl::Status RaftLog::Close() { return impl_->Close(); }
 std::vector<GroupId> RaftLog::Groups() const { return impl_->Ids(); }
 std::vector<std::pair<GroupId, uint64_t>> RaftLog::OlderThan(uint64_t bytes) const {

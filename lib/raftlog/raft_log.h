@@ -158,6 +158,12 @@ class RaftLog {
   absl::Status Append(LogBatch* batch, bool sync);
   absl::Status Sync();
 
+  // For writing during a sync.  Write is an Append without sync, rotation or cleaning.  It may run
+  // beside one Sync, which covers the Writes that had returned before it.  Append may not: of two
+  // syncs of a file, only one would hear of a failure.
+  bool CanWrite(const LogBatch& batch) const;
+  absl::Status Write(LogBatch* batch);  // REQUIRES: CanWrite.
+
   // Ascending.
   std::vector<GroupId> Groups() const;
   bool Contains(GroupId group) const;

@@ -26,6 +26,8 @@ class RaftLog::Impl {
   absl::Status Open();
   absl::Status Append(LogBatch* batch, bool sync);
   absl::Status Sync();
+  bool CanWrite(const LogBatch& batch) const;
+  absl::Status Write(LogBatch* batch) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status Close();
   absl::StatusOr<uint64_t> Term(GroupId id, uint64_t index) const;
   absl::Status Read(GroupId id, uint64_t low, uint64_t high, uint64_t max_bytes,
@@ -62,6 +64,9 @@ class RaftLog::Impl {
   absl::Status SyncActive() ABSL_LOCKS_EXCLUDED(mutex_);
 
   // Cleaning.
+  bool HasRoom(uint64_t bytes) const {
+    return end_ + bytes <= active().file_size && !needs_new_segment_;
+  }
   absl::Status EnsureRoom(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status StartSegment(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::StatusOr<bool> DropDeadSegments(uint32_t most) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -85,8 +90,6 @@ class RaftLog::Impl {
   // Of the appending thread.
   Random random_;
   std::unique_ptr<FileLock> lock_;
-  uint64_t end_ = 0;                // Of the active segment: where the next record goes.
-  uint64_t durable_end_ = 0;        // Of the active segment.
   bool appended_ = false;           // Since Open.
   bool needs_new_segment_ = false;  // Before the next record.
   uint32_t records_ = 0;            // Since Open; see UpkeepObserver::OnAppended.
@@ -108,6 +111,9 @@ class RaftLog::Impl {
   // A reader shares ownership of the segments it is reading from.
   std::map<uint32_t, std::shared_ptr<Segment>> segments_;
 
+  // Of the active segment; a Sync beside a Write shares them.
+  std::atomic<uint64_t> end_ = 0;  // Where the next record goes.
+  std::atomic<uint64_t> durable_end_ = 0;
   // All before this place is durable: a segment in the upper half, and an offset in the lower.
   std::atomic<uint64_t> durable_place_ = 0;
 

@@ -21,9 +21,10 @@ metrics::Histogram& Inspections(metrics::Registry* registry, const char* type) {
 }  // namespace
 
 DiskInspector::DiskInspector(Clock* clock, Executor* raft, Executor* timers,
-                             metrics::Registry* registry)
+                             metrics::Registry* registry, Executor* syncer)
     : clock_(clock),
       raft_(raft),
+      syncer_(syncer),
       timers_(timers),
       score_gauge_(registry->AddGauge("tikv_raftstore_slow_score",
                                       "Slow score of the store, from 1 (healthy) to 100.",
@@ -70,12 +71,13 @@ void DiskInspector::Inspect() {
   } else {
     asked_ = now;
     under_way_ = true;
-    raft_->Post([this, now] {
+    const auto arrive = [this, now] {
       const Duration took = clock_->Now() - now;
       wait_.Observe(took);
       score_.Add(took);
       under_way_ = false;
-    });
+    };
+    raft_->Post([this, arrive] { syncer_ != nullptr ? syncer_->Post(arrive) : arrive(); });
   }
   if (++seconds_ == kSecondsPerRound) {
     seconds_ = 0;

@@ -16,8 +16,10 @@ namespace tikv::server {
 // through that thread, which a disk that hangs holds up.  The strands are stopped before it goes.
 class DiskInspector : public DiskObserver, public raftlog::UpkeepObserver {
  public:
-  // `raft`: the strand that writes the Raft log; `timers`: another one.
-  DiskInspector(Clock* clock, Executor* raft, Executor* timers, metrics::Registry* registry);
+  // `raft`: the strand that writes the Raft log; `syncer`: the one that may sync it; `timers`:
+  // another one.
+  DiskInspector(Clock* clock, Executor* raft, Executor* timers, metrics::Registry* registry,
+                Executor* syncer = nullptr);
 
   void Start();
   int32_t slow_score() const { return score_.value(); }
@@ -35,6 +37,7 @@ class DiskInspector : public DiskObserver, public raftlog::UpkeepObserver {
 
   Clock* const clock_;
   Executor* const raft_;
+  Executor* const syncer_;
   Executor* const timers_;
   SlowScore score_;
   int seconds_ = 0;      // Of this round; on `timers`, as the next.

@@ -32,7 +32,7 @@ struct Engines {
   std::chrono::milliseconds last_vote_delay{0};  // Of the last process.
   std::shared_ptr<TtlFilterFactory> ttl_filter;  // Null where values cannot expire.
   DiskInspector inspector{&process.clock, threads.raft.log_writer(), &threads.completions,
-                          &process.metrics};
+                          &process.metrics, threads.raft.log_syncer()};
   TimedFiles log_files{&process.files, &process.clock, &inspector};
   std::unique_ptr<engine::RocksKvEngine> kv;
   std::unique_ptr<raftlog::RaftLog> raft_log;

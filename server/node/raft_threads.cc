@@ -27,6 +27,7 @@ RaftThreads::RaftThreads(size_t shards, size_t apply_workers, Clock* clock) {
     apply_workers_.push_back(start("apply-" + std::to_string(i)));
   }
   log_writer_ = start("store-writer");
+  log_syncer_ = start("store-writer-s");
 }
 
 void RaftThreads::Stop() {

@@ -20,6 +20,7 @@ class RaftThreads {
 
   const std::vector<Executor*>& shards() const { return shards_; }
   Executor* log_writer() const { return log_writer_; }
+  Executor* log_syncer() const { return log_syncer_; }  // Null if the stages share a thread.
   const std::vector<Executor*>& apply_workers() const { return apply_workers_; }
 
   // As ThreadExecutor::Stop.
@@ -30,6 +31,7 @@ class RaftThreads {
   std::vector<std::unique_ptr<ThreadExecutor>> threads_;
   std::vector<Executor*> shards_;
   Executor* log_writer_ = nullptr;
+  Executor* log_syncer_ = nullptr;
   std::vector<Executor*> apply_workers_;
 };
 

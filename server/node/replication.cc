@@ -89,6 +89,7 @@ RaftStoreOptions Replication::RegionsOptions() {
   options.streams = &streams;
   options.shards = threads.raft.shards();
   options.log_writer = threads.raft.log_writer();
+  options.log_syncer = threads.raft.log_syncer();
   options.apply_workers = threads.raft.apply_workers();
   options.snapshot_threads = threads.StartSnapshotThreads();
   options.install_thread = &threads.install;

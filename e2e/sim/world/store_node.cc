@@ -126,6 +126,7 @@ struct StoreNode::Process {
   std::unique_ptr<Executor> pd_strand = machine.NewStrand("pd-worker");
   Strands shards{&machine, "raftstore_", node->options_.shards};
   std::unique_ptr<Executor> log_writer = machine.NewStrand("store-writer");
+  std::unique_ptr<Executor> log_syncer = machine.NewStrand("store-writer-s");
   Strands apply_workers{&machine, "apply-", node->options_.apply_workers};
   Strands snapshot_workers{&machine, "snapshot_worker", node->options_.apply_workers};
   std::unique_ptr<Executor> completions = machine.NewStrand("grpc-batch");
@@ -258,6 +259,7 @@ absl::Status StoreNode::Process::Serve() {
   options.streams = &streams;
   options.shards = shards.all;
   options.log_writer = log_writer.get();
+  options.log_syncer = log_syncer.get();
   options.apply_workers = apply_workers.all;
   options.install_thread = snapshot_workers.all.front();
   options.snapshot_threads = snapshot_workers.all;

@@ -1,6 +1,7 @@
 // LogWriter: the only writer of a store's Raft log.
 #pragma once
 
+#include <atomic>
 #include <vector>
 
 #include "lib/base/callback.h"
@@ -19,11 +20,14 @@ struct LogWritten {
 // Group commit: all batches that arrive while one write is under way share the next write and its
 // fdatasync.  Batches reach the log, and are answered, in the order of their Append calls.  After a
 // failure nothing more is written or answered.
+//
+// With a second strand, a large group is written while that one syncs the earlier groups.  A small
+// group is not worth the handover: it waits for them, and is then written and synced in one go.
 class LogWriter {
  public:
-  // `context` and `strand` must outlive the writer, and the strand be stopped before it goes.
-  LogWriter(const PipelineContext* context, TaskRunner* strand)
-      : context_(*context), strand_(strand) {}
+  // All must outlive the writer, and the strands be stopped before it goes.  `syncer` may be null.
+  LogWriter(const PipelineContext* context, TaskRunner* strand, TaskRunner* syncer = nullptr)
+      : context_(*context), strand_(strand), syncer_(syncer) {}
 
   // Thread-safe.  `done` is posted to `reply_to` when the log's readers see the batch and, with
   // `sync`, when it and all earlier ones are durable.  The batch may be empty; `done` may be null.
@@ -37,13 +41,31 @@ class LogWriter {
     Callback<LogWritten> done;
     MonotonicTime submitted;
   };
+  // Jobs that share a write.  The first one's batch holds all their items.
+  struct Group {
+    std::vector<Job> jobs;
+    bool sync = false;
+    size_t bytes = 0;
+    MonotonicTime begin;
+  };
+
+  void Join(Job job);
   void WriteGroup();
+  void HandToSyncer();
+  void SyncGroups();
+  void Answer(Group* group, bool wrote);
+  bool Succeeded(const absl::Status& status);
 
   const PipelineContext& context_;
   TaskRunner* const strand_;
+  TaskRunner* const syncer_;
+  std::atomic<bool> failed_ = false;
   // On the strand.
-  std::vector<Job> group_;
-  bool failed_ = false;
+  Group group_;
+  bool write_posted_ = false;
+  size_t with_syncer_ = 0;  // Groups.
+  // On the syncer.
+  std::vector<Group> unsynced_;
 };
 
 }  // namespace tikv::server

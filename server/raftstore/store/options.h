@@ -34,6 +34,7 @@ struct RaftStoreOptions {
   // The stages of the pipeline: at least one strand each, and no strand twice.
   std::vector<Executor*> shards;
   Executor* log_writer = nullptr;
+  Executor* log_syncer = nullptr;  // Optional.
   std::vector<Executor*> apply_workers;
   std::vector<Executor*> snapshot_threads;  // Read and write whole regions.
   Executor* install_thread = nullptr;  // Ingests them, which holds up writes.  May be one of those.

@@ -26,7 +26,7 @@ StoreServices::StoreServices(RaftStoreOptions given)
                .fatal = std::bind_front(&StoreServices::Fatal, this),
                .files = options.fs,
                .scratch_dir = options.config.snapshot_dir},
-      log_writer(&pipeline, options.log_writer),
+      log_writer(&pipeline, options.log_writer, options.log_syncer),
       addresses(options.pd, options.shards.at(0)),
       compressor(NewCompressor()),
       snapshot_sender(options.streams, &addresses, options.snapshot_threads, options.clock,
