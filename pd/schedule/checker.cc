@@ -55,6 +55,7 @@ std::optional<Operator> RegionChecker::Check(const ClusterView& view, RegionPtr 
   if (!op) op = CheckKeyspaceBounds(view, *region);
   if (!op) op = CheckGrantedBounds(view, *region);
   if (!op) op = CheckRules(view, *region, rules);
+  if (!op && !RulesPaused(view.now_ms)) op = rules.RemoveFromFullStore();
   if (!op) op = CheckLeader(view, region);
   // Late, because a rule may name a key at which stores refuse to split: repairs must still run.
   if (!op) op = CheckLabelBounds(view, *region);

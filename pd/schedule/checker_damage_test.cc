@@ -76,5 +76,31 @@ TEST_F(DamagedWorld, ThePatrolDoesNotWaitForItsSweep) {
   EXPECT_EQ(patrol.suspects(), 1u);
 }
 
+TEST_F(DamagedWorld, AFullStoreGivesUpAStaleReplicaOnlyIfTheOthersHaveShrunk) {
+  const auto report = [this](uint64_t store, uint64_t used, uint64_t capacity) {
+    pdpb::StoreStats stats;
+    stats.set_store_id(store);
+    stats.set_capacity(capacity << 30);
+    stats.set_used_size(used << 30);
+    stats.set_available((capacity - used) << 30);
+    for (const auto& [name, bytes] : {std::pair("disk/data/available_bytes", stats.available()),
+                                      {"disk/data/reserve_bytes", uint64_t{5} << 30}}) {
+      pdpb::RecordPair* pair = stats.add_op_latencies();
+      pair->set_key(name);
+      pair->set_value(bytes);
+    }
+    ASSERT_TRUE(stores_.Heartbeat(stats, now_ms_).ok());
+  };
+  auto region = Region(1, {1, 2, 3});
+  region->pending_peers.push_back(region->meta.peers(2));
+  Put(region);
+  for (const uint64_t store : {1, 2, 3}) report(store, 98, store == 3 ? 100 : 200);
+  EXPECT_EQ(Repair(), Names{});
+  report(2, 50, 200);
+  EXPECT_EQ(Repair(), Names{"remove-full-replica"});
+  report(3, 1, 100);
+  EXPECT_EQ(Repair(), Names{"make-up-replica"});
+}
+
 }  // namespace
 }  // namespace tikv::pd

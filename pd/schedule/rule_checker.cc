@@ -30,6 +30,21 @@ bool CanChange(const ClusterView& view, const RegionInfo& region) {
   return connected(region.leader) && margin > 0;
 }
 
+// Whether the store is below half of its reserve, and would be above all of it if its regions took
+// as little space as those of `other`.
+bool IsFullOfDeletedData(const ClusterView& view, const StoreInfo& store, const StoreInfo& other) {
+  const uint64_t reserve = store.AnnouncedSetting("disk/data/reserve_bytes", 0);
+  const uint64_t available = store.AnnouncedSetting("disk/data/available_bytes", UINT64_MAX);
+  if (reserve == 0 || available > reserve / 2) return false;
+  const auto size_of = [&view](const StoreInfo& s) {
+    return static_cast<double>(view.regions.OfStore(s.id()).region_size_mib + 1);
+  };
+  const double needed =
+      static_cast<double>(other.stats.used_size()) * size_of(store) / size_of(other);
+  return static_cast<double>(store.stats.used_size()) - needed >
+         static_cast<double>(reserve - available);
+}
+
 }  // namespace
 
 RuleChecker::RuleChecker(const ClusterView& view, const OperatorController& running,
@@ -63,6 +78,24 @@ RuleChecker::Result RuleChecker::ReplaceDamaged() const {
   if (damaged->rule == nullptr) return std::nullopt;
   // The builder refuses this unless most of the other voters are sound.
   return Remove(*damaged, "remove-damaged-replica");
+}
+
+RuleChecker::Result RuleChecker::RemoveFromFullStore() const {
+  constexpr uint64_t kMostMissing = 16;
+  if (region_->pending_peers.size() != 1) return std::nullopt;
+  const auto replicas = fit_.replicas();
+  const auto voters = static_cast<uint64_t>(std::ranges::count_if(replicas, &Replica::votes));
+  const auto stale = std::ranges::find(replicas, false, &Replica::sound);
+  if (voters < 3 || std::ranges::count(replicas, false, &Replica::sound) != 1 ||
+      stale->rule == nullptr || stale->store == nullptr || stale->store->disconnected(view_.now_ms))
+    return std::nullopt;
+  const bool helps = std::ranges::any_of(replicas, [&](const Replica& other) {
+    return other.sound && IsFullOfDeletedData(view_, *stale->store, *other.store);
+  });
+  if (!helps || running_.Of(stale->store_id).regions < 0 ||
+      view_.regions.counts().voters.Equal(voters - 1) >= kMostMissing)
+    return std::nullopt;
+  return HasSpareStore(*stale) ? Replace(*stale, "full") : Remove(*stale, "remove-full-replica");
 }
 
 RuleChecker::Result RuleChecker::FixLearners() const {

@@ -27,6 +27,10 @@ class RuleChecker {
 
   // Replaces a damaged replica or, without a spare store, removes it so that it can come back.
   Result ReplaceDamaged() const;
+  // A store below half of its reserve is sent no entries, so it keeps what the others have deleted.
+  // Without a spare store, this removes a few of its stale replicas.  That frees enough for the
+  // rest to catch up, after which these come back.
+  Result RemoveFromFullStore() const;
   // Promotes a learner that a rule wants as a voter, or removes one that no rule needs.
   Result FixLearners() const;
   // Replaces a replica on a store that is down or being removed.
