@@ -18,7 +18,7 @@ namespace {
 
 // RocksDB stops a move after so many dead entries, and we resume it with a seek.  It must be well
 // above the 20 or so that RocksDB spends on one key, or a move would not advance.
-constexpr uint64_t kSkipsPerLeg = 256;
+constexpr uint64_t kSkipsPerLeg = 96;
 // A long row of deleted keys keeps the caller as long as a disk does.
 constexpr uint64_t kMaxCacheOnlySkips = 4096;
 

@@ -199,8 +199,9 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;  // Part of our on-disk format; RocksDB's default is newer.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  // Behind a restart keys are read one by one, and with rows of 1 KB each is a cache miss.
-  table.block_restart_interval = 4;
+  // Behind a restart keys are read one by one.  But restarts hardly compress, and the default
+  // family has most of the data and few keys in a block.
+  table.block_restart_interval = cf == Cf::kDefault ? 16 : 4;
   table.max_auto_readahead_size = 0;           // See readahead.h.
   table.cache_index_and_filter_blocks = true;  // Else their memory has no bound.
   table.cache_index_and_filter_blocks_with_high_priority = true;
