@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"e2e/process/cluster"
 
@@ -176,6 +177,17 @@ func TestDamagedTableAcrossARestart(t *testing.T) {
 	succeed(t, store.Start())
 	await(t, "the damage to show again", func() bool { return metricIs(c, store, damagedFiles, 1) })
 	succeed(t, c.Admin("POST", "/pd/api/v1/checker/replica", `{"delay": 0}`, nil))
+	awaitRefill(t, c, store, path, check)
+}
+
+func TestDamagedTableThatIsMissingAtStartup(t *testing.T) {
+	c := startForDamage(t, 3)
+	store, check := c.Stores[0], writeRows(t, c)
+	succeed(t, c.LeadAll(testContext(t), store))
+	succeed(t, store.Stop(time.Minute))
+	path := damageRow(t, store)
+	succeed(t, os.Remove(path))
+	succeed(t, store.Start())
 	awaitRefill(t, c, store, path, check)
 }
 

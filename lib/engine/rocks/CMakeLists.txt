@@ -5,7 +5,7 @@ tikv_library(NAME lib_engine_rocks
           suspect_files.cc wal_holes.cc wal_references.cc referenced_files.cc nonblocking_reads.cc
           write_pressure.cc folder.cc blob_file.cc blob_gc.cc blob_samples.cc compactor.cc damaged_blobs.cc
           stale_blobs.cc range_estimate.cc entry_tree.cc tree_memtable.cc compaction_fitter.cc
-          blob_sizes.cc expiry_sweep.cc readahead.cc size_marks.cc
+          blob_sizes.cc expiry_sweep.cc lost_tables.cc readahead.cc size_marks.cc
   DEPS lib_encryption lib_engine tikv_rocksdb absl::inlined_vector)
 tikv_test(NAME lib_engine_rocks_test SLOW "ReclaimerTest.Frees*Values*:ReclaimerTest.Frees*Key*:BlobFilesTest.ManyTiny*"
   SOURCES assumptions_test.cc damaged_files_test.cc ingester_test.cc prefix_filter_test.cc wal_references_test.cc

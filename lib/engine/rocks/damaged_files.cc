@@ -7,12 +7,12 @@
 #include "lib/base/status.h"
 #include "lib/engine/rocks/blob_file.h"
 #include "lib/engine/rocks/damaged_blobs.h"
+#include "lib/engine/rocks/lost_tables.h"
 #include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
 namespace {
 
-constexpr std::string_view kMarkSuffix = ".damaged";
 // An error may be a fault of memory that does not recur.  But a file that keeps failing although
 // its checksums match, such as one that belongs to another database, counts as damaged throughout.
 constexpr int kMaxUnconfirmed = 3;
@@ -24,8 +24,8 @@ absl::Status DamagedFiles::LoadMarks() {
   std::vector<std::string> names;
   RETURN_IF_ERROR(FromRocks(db_->GetEnv()->GetChildren(db_->GetName(), &names), "list files"));
   for (const std::string& name : names) {
-    if (!name.ends_with(kMarkSuffix)) continue;
-    suspects_->Add(name.substr(0, name.size() - kMarkSuffix.size()), "found before the restart");
+    if (!name.ends_with(kDamageMarkSuffix)) continue;
+    suspects_->Add(name.substr(0, name.rfind('.')), "found before the restart");
   }
   // RocksDB looks only for table files when it opens.
   const std::set<std::string> present(names.begin(), names.end());
@@ -77,10 +77,14 @@ absl::StatusOr<bool> DamagedFiles::Discard(const DamagedFile& file) {
     if (!gone) return false;
   }
   Forget(file.name);
+  db_->GetEnv()->DeleteFile(PathOf(file.name) + kLostSuffix).PermitUncheckedError();
   // Among the lost entries may be tombstones and newer values, which hid others.
   RETURN_IF_ERROR(engine_->DeleteFilesInRange(file.cf, file.range.begin, file.range.end));
   // Moves the rest of a table file off that part of the disk.  Another damaged file may prevent it.
   compactor_->Compact(file.cf, file.range).IgnoreError();
+  // That passes over a file with no entry left.
+  if (const auto live = LiveFiles(); live.contains(file.name))
+    compactor_->Rewrite(file.cf, live.at(file.name)).IgnoreError();
   return true;
 }
 
@@ -129,7 +133,7 @@ void DamagedFiles::VerifyBlobs(const std::string& name, const std::string& error
 
 // Without the mark, a restarted engine finds the damage when it next reads there.
 void DamagedFiles::Mark(const std::string& name) {
-  rocksdb::WriteStringToFile(db_->GetEnv(), "", PathOf(name).append(kMarkSuffix))
+  rocksdb::WriteStringToFile(db_->GetEnv(), "", PathOf(name).append(kDamageMarkSuffix))
       .PermitUncheckedError();
 }
 
@@ -150,7 +154,7 @@ absl::StatusOr<bool> DamagedFiles::Drop(const DamagedFile& file) {
 void DamagedFiles::Forget(const std::string& name) {
   verified_.erase(name);
   suspects_->Remove(name);
-  db_->GetEnv()->DeleteFile(PathOf(name).append(kMarkSuffix)).PermitUncheckedError();
+  db_->GetEnv()->DeleteFile(PathOf(name).append(kDamageMarkSuffix)).PermitUncheckedError();
 }
 
 // Compactions that need a damaged file fail, so level 0 grows.  If RocksDB then stopped writes, no

@@ -19,6 +19,8 @@
 
 namespace tikv::engine {
 
+inline constexpr char kDamageMarkSuffix[] = ".damaged";
+
 // Verifies suspect files, and marks each damaged one with an empty file NAME.damaged, which makes
 // it a suspect again after a restart.
 class DamagedFiles final : public TableDamage {

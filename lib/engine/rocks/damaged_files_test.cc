@@ -81,6 +81,51 @@ TEST_F(DamagedFilesTest, ATruncatedFileIsDroppedWhole) {
   EXPECT_GT(DiscardAndCheck(FindByScan(), 1), 1'800u);
 }
 
+TEST_F(DamagedFilesTest, AFileThatIsLostAtStartupCostsOnlyItsKeys) {
+  Fill(kKeys);
+  for (const bool missing : {true, false}) {
+    const std::string path = TableFiles()[10];
+    db_.reset();
+    std::filesystem::resize_file(path, 3'000);
+    if (missing) std::filesystem::remove(path);
+    Open();
+    EXPECT_TRUE(db_->damage()->suspected());
+    EXPECT_GT(DiscardAndCheck(FindByScan(), 1), 1'800u);
+    EXPECT_FALSE(std::filesystem::exists(path + ".lost"));
+    Fill(kKeys);
+  }
+}
+
+TEST_F(DamagedFilesTest, ALostFileInLevel0RevivesNothingAndCanBePutBack) {
+  const std::string path = FillTwoLevels(), copy = root_ + "/copy";
+  std::filesystem::rename(path, copy);
+  for (int restart = 0; restart < 2; ++restart) {
+    Open();
+    std::string value;
+    for (const int i : {0, 1, kKeys - 1})
+      EXPECT_TRUE(ShouldRetryElsewhere(db_->Get(kCf, Key(i), &value).status())) << i;
+  }
+  std::filesystem::rename(copy, path);
+  Open();
+  EXPECT_TRUE(db_->damage()->Survey().empty());
+  EXPECT_EQ(Scan().keys.size(), 1'000u);
+  std::filesystem::remove(path);
+  Open();
+  EXPECT_EQ(DiscardAndCheck(SurveyOne(), 2), 0u);
+}
+
+// Low addresses of a process are not mapped, so reading them gives EIO, as a bad sector does.
+TEST_F(DamagedFilesTest, AnInputOutputErrorIsDamage) {
+  Fill(kKeys);
+  Open();
+  const std::string path = TableFiles()[10];
+  std::filesystem::remove(path);
+  std::filesystem::create_symlink("/proc/self/mem", path);
+  const DamagedFile file = FindByScan();
+  EXPECT_NE(file.error.find("Input/output error"), std::string::npos) << file.error;
+  EXPECT_GT(DiscardAndCheck(file, 1), 1'800u);
+}
+
 TEST_F(DamagedFilesTest, GetsAreRightOrFail) {
   Overwrite(FillTwoLevels(), 100'000);
   std::vector<std::string> failed;

@@ -32,15 +32,21 @@ class SkipWal : public rocksdb::WalFilter {
   const bool all_;
 };
 
-absl::StatusOr<std::optional<std::string>> GetReadOnly(rocksdb::Env* env, const std::string& dir,
-                                                       const std::string& family,
-                                                       std::string_view key,
-                                                       rocksdb::WalFilter* filter) {
+rocksdb::DBOptions PeekOptions(rocksdb::Env* env, rocksdb::WalFilter* filter) {
   rocksdb::DBOptions options;
   options.wal_filter = filter;
   options.env = env;
   options.max_open_files = 20;  // By default every table file would be opened.
   options.skip_stats_update_on_db_open = true;
+  options.paranoid_checks = false;  // A lost table file fails only the reads that need it.
+  return options;
+}
+
+absl::StatusOr<std::optional<std::string>> GetReadOnly(rocksdb::Env* env, const std::string& dir,
+                                                       const std::string& family,
+                                                       std::string_view key,
+                                                       rocksdb::WalFilter* filter) {
+  const rocksdb::DBOptions options = PeekOptions(env, filter);
   std::vector<rocksdb::ColumnFamilyDescriptor> families(1);  // The default one is required.
   if (family != families[0].name) families.emplace_back(family, rocksdb::ColumnFamilyOptions());
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
@@ -69,6 +75,23 @@ absl::Status CheckNoDatabaseFiles(const std::string& dir) {
                       dir, name);
     }
   }
+  return absl::OkStatus();
+}
+
+absl::Status PeekTableFiles(rocksdb::Env* env, const std::string& dir,
+                            std::vector<rocksdb::LiveFileMetaData>* files) {
+  SkipWal skip(/*all=*/true);
+  std::vector<rocksdb::ColumnFamilyDescriptor> families;
+  families.reserve(kCfCount);
+  for (const Cf cf : kAllCfs) families.emplace_back(std::string(CfName(cf)), rocksdb::Options());
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  RETURN_IF_ERROR(FromRocks(
+      rocksdb::DB::OpenForReadOnly(PeekOptions(env, &skip), dir, families, &handles, &opened),
+      "open " + dir));
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  db->GetLiveFilesMetaData(files);
+  for (rocksdb::ColumnFamilyHandle* handle : handles) delete handle;
   return absl::OkStatus();
 }
 

@@ -6,8 +6,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/engine/column_family.h"
+
+namespace rocksdb {
+class Env;
+struct LiveFileMetaData;
+}  // namespace rocksdb
 
 namespace tikv::encryption {
 class KeyRing;
@@ -17,6 +23,10 @@ namespace tikv::engine {
 
 // For a folder in which RocksDB finds no database: DataLoss when it has table or log files anyway.
 absl::Status CheckNoDatabaseFiles(const std::string& dir);
+
+// As the MANIFEST lists them, whether they exist or not.
+absl::Status PeekTableFiles(rocksdb::Env* env, const std::string& dir,
+                            std::vector<rocksdb::LiveFileMetaData>* files);
 
 // The value of a key that is written only once, before any WriteOptions::logged; nullopt when the
 // key or the whole database is missing. The write-ahead log is replayed, in memory, only when no

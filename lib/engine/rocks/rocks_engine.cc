@@ -27,6 +27,7 @@
 #include "lib/engine/rocks/hooks.h"
 #include "lib/engine/rocks/ingester.h"
 #include "lib/engine/rocks/iterator.h"
+#include "lib/engine/rocks/lost_tables.h"
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/range_estimate.h"
@@ -200,7 +201,12 @@ absl::Status RocksEngine::Open() {
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
-  const rocksdb::Status s = rocksdb::DB::Open(db_options, options_.dir, families, &handles, &db);
+  const auto open = [&] {
+    return rocksdb::DB::Open(db_options, options_.dir, families, &handles, &db);
+  };
+  const rocksdb::Status s = options_.tolerate_damage
+                                ? OpenDespiteLostTables(options_.dir, &db_options, &suspects_, open)
+                                : open();
   if (const absl::Status expanded = expander_.Finish(); !expanded.ok()) {
     CHECK(!s.ok()) << "RocksDB skipped a record with references";
     return expanded;
