@@ -1,5 +1,6 @@
 #include "server/port/memory_guard.h"
 
+#include <algorithm>
 #include <chrono>
 
 namespace tikv::server {
@@ -16,6 +17,11 @@ void MemoryGuard::Measure(MonotonicTime now) {
     resident = memory_->Resident();
   }
   resident_.store(resident, std::memory_order_relaxed);
+  // Far from the limit, even the fastest growth leaves time.
+  constexpr uint64_t kBytesPerInterval = 32 << 20, kMostIntervals = 50;
+  const auto intervals = static_cast<int64_t>(
+      std::min((high - std::min(high, resident)) / kBytesPerInterval, kMostIntervals));
+  if (intervals > 1) due_.store((now + intervals * kInterval).nanos, std::memory_order_relaxed);
 }
 
 }  // namespace tikv::server

@@ -68,5 +68,12 @@ TEST_F(MemoryGuardTest, LooksOnceAMillisecond) {
   EXPECT_TRUE(Full());
 }
 
+TEST_F(MemoryGuardTest, LooksLessOftenFarFromTheLimit) {
+  guard_.SetLimit(uint64_t{8} << 30);
+  while (!Full()) memory_.used += 8 << 20;
+  EXPECT_EQ(memory_.used, (uint64_t{7} << 30) + (8 << 20));
+  EXPECT_LT(memory_.looks, 50);
+}
+
 }  // namespace
 }  // namespace tikv::server

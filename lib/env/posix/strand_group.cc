@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/env/posix/parker.h"
 #include "lib/env/posix/timer_queue.h"
 #include "lib/env/wake_later.h"
 
@@ -109,7 +110,7 @@ class StrandGroup::Impl final : public Sleeper {
     stopped_ = true;
     std::vector<std::thread> threads = std::exchange(threads_, {});
     mutex_.Unlock();
-    wake_runner_.notify_all();
+    runner_.Unpark();
     wake_watcher_.notify_all();
     wake_spare_.notify_all();
     for (std::thread& thread : threads) thread.join();
@@ -192,7 +193,7 @@ class StrandGroup::Impl final : public Sleeper {
   void UnlockAndWake(bool wake) ABSL_UNLOCK_FUNCTION(mutex_) {
     const bool notify = wake && std::exchange(runner_sleeps_, false);
     mutex_.Unlock();
-    if (notify) wake_runner_.notify_one();
+    if (notify) runner_.Unpark();
   }
 
   void ThreadMain() ABSL_LOCKS_EXCLUDED(mutex_) {
@@ -229,7 +230,7 @@ class StrandGroup::Impl final : public Sleeper {
       strand->turn_ended_at = now = clock_->Now();
       if (runner_epoch_ != epoch) {
         // The new runner has ignored this strand's tasks and timers so far.
-        if (std::exchange(runner_sleeps_, false)) wake_runner_.notify_one();
+        if (std::exchange(runner_sleeps_, false)) runner_.Unpark();
         return;
       }
       turn_started_at_.reset();
@@ -301,7 +302,9 @@ class StrandGroup::Impl final : public Sleeper {
     CHECK(until > now) << "the runner must not sleep while a timer is due";
     runner_sleeps_ = true;
     runner_sleeps_until_ = until;
-    mutex_.Wait(&wake_runner_, until == MonotonicTime::Max() ? Duration::max() : until - now);
+    mutex_.Unlock();
+    runner_.Park(until == MonotonicTime::Max() ? Duration::max() : until - now);
+    mutex_.Lock();
     runner_sleeps_ = false;
   }
 
@@ -343,7 +346,7 @@ class StrandGroup::Impl final : public Sleeper {
 
   const std::string thread_name_;
   Clock* const clock_;
-  std::condition_variable wake_runner_;
+  Parker runner_;
   std::condition_variable wake_watcher_;
   std::condition_variable wake_spare_;
 

@@ -2,12 +2,12 @@
 
 #include <pthread.h>
 
-#include <condition_variable>
 #include <mutex>
 #include <thread>
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/env/posix/parker.h"
 #include "lib/env/posix/timer_queue.h"
 #include "lib/env/wake_later.h"
 
@@ -77,7 +77,7 @@ class ThreadExecutor::Impl final : public Sleeper {
   void WakeUp(std::unique_lock<std::mutex> lock) {
     const bool notify = std::exchange(sleeping_, false);
     lock.unlock();
-    if (notify) wake_up_.notify_one();
+    if (notify) parker_.Unpark();
   }
 
   void Run() {
@@ -130,13 +130,13 @@ class ThreadExecutor::Impl final : public Sleeper {
 
   void Sleep(std::unique_lock<std::mutex>* lock) {
     if (stopped_) return;
+    const Duration left =
+        timers_.empty() ? Duration::max() : timers_.next_deadline() - clock_->Now();
+    if (left <= Duration::zero()) return;
     sleeping_ = true;
-    if (timers_.empty()) {
-      wake_up_.wait(*lock, [this] { return !sleeping_; });
-    } else {
-      const Duration left = timers_.next_deadline() - clock_->Now();
-      if (left > Duration::zero()) wake_up_.wait_for(*lock, left, [this] { return !sleeping_; });
-    }
+    lock->unlock();
+    parker_.Park(left);
+    lock->lock();
     sleeping_ = false;
   }
 
@@ -151,7 +151,7 @@ class ThreadExecutor::Impl final : public Sleeper {
   const Options options_;
   Clock* const clock_;
   std::mutex mutex_;
-  std::condition_variable wake_up_;
+  Parker parker_;
   std::vector<Task> queue_;
   TimerQueue timers_;
   bool sleeping_ = false;
