@@ -227,6 +227,7 @@ var processGroups = []Group{{
 		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
 		process("damaged_table", "TestDamagedTable|TestDamagedBlob", "-test.parallel=4").sharded(),
 		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
+		process("engine", "TestEngine").with(Core),
 		process("full_cluster", "TestFullCluster"),
 		chaos("chaos", "-minutes 1"),
 		chaos("chaos_txn", "-minutes 1 -load txn").sharded(),

@@ -13,7 +13,8 @@ func longGroups() []Group {
 		Suites: []Suite{
 			chaos("chaos", "-minutes 10"),
 			process("kill", "TestKill|TestPDKill", seed).with(Core),
-			{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=25", Load: Core},
+			{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=25", Load: Core, Sharded: true},
+			process("engine", "TestEngineStress", "-engine-kills=50").with(Core),
 			process("txn_driver", "TestTxnDriverLong").with(Core),
 			process("feed", "TestFeedOfALargeTransaction", "-feed-txn-keys=1000000").with(Core),
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=100 SEED=20", Args: bin, Load: Alone},
