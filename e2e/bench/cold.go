@@ -125,26 +125,36 @@ func hotBesideColdScans(ctx context.Context, e *env) (Values, error) {
 	if err != nil {
 		return nil, err
 	}
-	var commit, get float64
-	_, _, err = e.coldRead(func() (err error) {
+	beside := func(between func()) (commit, get float64, err error) {
 		ctx, stop := context.WithCancel(ctx)
 		ended := make(chan error)
 		for range scanners {
-			go func() { ended <- e.scanColdRows(ctx) }()
+			go func() { ended <- e.scanRepeatedly(ctx, between) }()
 		}
 		commit, get, err = hot()
 		stop()
 		for range scanners {
 			err = errors.Join(err, <-ended)
 		}
-		return err
-	})
-	return Values{"commit_times_alone": commit / commitAlone, "get_times_alone": get / getAlone}, err
+		return commit, get, err
+	}
+	// The control: on few cores, scans that never wait for the disk slow others too.
+	if err := t.scanRows(ctx, 0, t.rows); err != nil {
+		return nil, err
+	}
+	commitCached, getCached, err := beside(func() {})
+	if err != nil {
+		return nil, err
+	}
+	var commit, get float64
+	_, _, err = e.coldRead(func() (err error) { commit, get, err = beside(e.evictFiles); return err })
+	return Values{"commit_times_alone": commit / commitAlone, "get_times_alone": get / getAlone,
+		"commit_times_cached": commit / commitCached, "get_times_cached": get / getCached}, err
 }
 
-// scanColdRows goes on until the context ends.
-func (e *env) scanColdRows(ctx context.Context) error {
-	for rows := e.table.rows; ctx.Err() == nil; e.evictFiles() {
+// scanRepeatedly goes on until the context ends.
+func (e *env) scanRepeatedly(ctx context.Context, between func()) error {
+	for rows := e.table.rows; ctx.Err() == nil; between() {
 		if err := e.table.scanRows(ctx, rand.IntN(rows-rows/8), rows/8); err != nil && ctx.Err() == nil {
 			return err
 		}

@@ -229,6 +229,8 @@ var shown = []struct{ key, format string }{
 	{"of_a_read", "%.2f times as long as reading the files"}, {"data_mb", "%.0f MB of values"}, {"gap_seconds", "gap %.3f s"},
 	{"cpu_percent", "%.2f %% of a core"}, {"rss_mb", "%.0f MB"}, {"written_bytes_per_op", "%.0f B written"},
 	{"written_bytes_per_second", "%.0f B/s written"}, {"syncs_per_op", "%.3f syncs"}, {"syncs_per_second", "%.2f syncs/s"},
+	{"commit_times_cached", "commits %.1f times as long as beside cached scans"}, {"get_times_cached", "gets %.1f times as long as beside cached scans"},
+	{"device_bytes_per_op", "%.0f B to the device"}, {"system_calls_per_op", "%.2f system calls"},
 	{"switches_per_op", "%.2f switches"}, {"threads", "%.0f threads"}, {"binary_mb", "binary %.0f MB"},
 	{"times_written", "%.2f times written"}, {"raft_log_times", "Raft log %.2f"}, {"wal_times", "WAL %.2f"},
 	{"flush_times", "flush %.2f"}, {"compaction_times", "compaction %.2f"}, {"peak_rss_mib", "peak %.0f MiB"},

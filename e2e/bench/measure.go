@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"e2e/process/cluster"
 )
 
@@ -87,10 +89,28 @@ func machineMicros() float64 {
 	return busy * 1e4
 }
 
+// deviceBytesWritten is what all processes have written to the block device of dir; 0 if it has none.
+func deviceBytesWritten(dir string) float64 {
+	var info unix.Stat_t
+	if unix.Stat(dir, &info) != nil {
+		return 0
+	}
+	text, _ := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(info.Dev), unix.Minor(info.Dev)))
+	const sectorsWritten = 6
+	fields := strings.Fields(string(text))
+	if len(fields) <= sectorsWritten {
+		return 0
+	}
+	sectors, _ := strconv.ParseFloat(fields[sectorsWritten], 64)
+	return sectors * 512
+}
+
 // syncCounter counts fsync and fdatasync calls of processes by kernel tracepoints.
 type syncCounter struct {
 	cmd *exec.Cmd
 	out bytes.Buffer
+
+	allCalls float64 // System calls of any kind, once it has stopped.
 }
 
 // tracepoints tells whether the kernel lets us count; asked once.
@@ -108,7 +128,7 @@ func countSyncs(processes []*cluster.Process) *syncCounter {
 		pids = append(pids, strconv.Itoa(p.Pid()))
 	}
 	s.cmd = exec.Command("perf", "stat", "-x", ",", "-e", "syscalls:sys_enter_fdatasync",
-		"-e", "syscalls:sys_enter_fsync", "-p", strings.Join(pids, ","))
+		"-e", "syscalls:sys_enter_fsync", "-e", "raw_syscalls:sys_enter", "-p", strings.Join(pids, ","))
 	s.cmd.Stderr = &s.out
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if s.cmd.Start() != nil {
@@ -130,6 +150,8 @@ func (s *syncCounter) stop() (float64, bool) {
 			if count, err := strconv.ParseFloat(columns[0], 64); err == nil {
 				sum, seen = sum+count, true
 			}
+		} else if len(columns) > 2 && columns[2] == "raw_syscalls:sys_enter" {
+			s.allCalls, _ = strconv.ParseFloat(columns[0], 64) // 0 if it was not counted.
 		}
 	}
 	return sum, seen
@@ -162,6 +184,7 @@ func loaded(e *env, load func() (Values, error)) (Values, error) {
 	}
 	counter := countSyncs(c.Stores)
 	machine, stores, pds := machineMicros(), usageOf(c.Stores), usageOf(c.PDs)
+	device := deviceBytesWritten(e.tmp)
 	v, err := load()
 	pds = usageOf(c.PDs).minus(pds)
 	machine = machineMicros() - machine
@@ -179,10 +202,14 @@ func loaded(e *env, load func() (Values, error)) (Values, error) {
 	v["cpu_us_per_op"] = stores.cpuMicros / n
 	v["pd_cpu_us_per_op"] = pds.cpuMicros / n
 	v["written_bytes_per_op"] = stores.written / n
+	if device > 0 {
+		v["device_bytes_per_op"] = (deviceBytesWritten(e.tmp) - device) / n
+	}
 	v["switches_per_op"] = stores.switches / n
 	v["rss_mb"] = stores.rssBytes / 1e6
 	if counted {
 		v["syncs_per_op"] = syncs / n
+		v["system_calls_per_op"] = counter.allCalls / n
 	}
 	if machine > 0 {
 		others := machine - during.cpuMicros - pds.cpuMicros - v["client_cpu_us_per_op"]*n
