@@ -114,6 +114,19 @@ TEST_F(DamagedFilesTest, ALostFileInLevel0RevivesNothingAndCanBePutBack) {
   EXPECT_EQ(DiscardAndCheck(SurveyOne(), 2), 0u);
 }
 
+TEST_F(DamagedFilesTest, AManifestThatHasLostItsEndIsRefused) {
+  FillTwoLevels();
+  std::string manifest;
+  std::ifstream(options_.dir + "/CURRENT") >> manifest;
+  const uint64_t size = std::filesystem::file_size(options_.dir + "/" + manifest);
+  ASSERT_TRUE(db_->CompactRange(kCf, "", "").ok());
+  db_.reset();
+  std::filesystem::resize_file(options_.dir + "/" + manifest, size);
+  const std::vector<std::string> files = TableFiles();
+  EXPECT_TRUE(absl::IsDataLoss(OpenRocksEngine(options_).status()));
+  EXPECT_EQ(TableFiles(), files);
+}
+
 // Low addresses of a process are not mapped, so reading them gives EIO, as a bad sector does.
 TEST_F(DamagedFilesTest, AnInputOutputErrorIsDamage) {
   Fill(kKeys);

@@ -7,7 +7,9 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <set>
 
+#include "lib/base/bytes.h"
 #include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/peek.h"
@@ -66,6 +68,26 @@ rocksdb::Status ReplaceTable(rocksdb::Env* env, const rocksdb::LiveFileMetaData&
   return s.ok() ? env->RenameFile(temporary, path) : s;
 }
 
+// A file that a compaction has replaced also looks missing to a MANIFEST that has lost its end.
+// Opening the database would then delete the newer files.
+rocksdb::Status CheckManifestIsCurrent(rocksdb::Env* env, const std::string& dir,
+                                       const std::vector<rocksdb::LiveFileMetaData>& files) {
+  std::vector<std::string> names;
+  if (rocksdb::Status s = env->GetChildren(dir, &names); !s.ok()) return s;
+  std::set<std::string> unlisted(names.begin(), names.end());
+  const rocksdb::LiveFileMetaData* missing = nullptr;
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    if (unlisted.erase(file.relative_filename) == 0) missing = &file;
+  }
+  for (const std::string& name : unlisted) {
+    if (missing == nullptr || !name.ends_with(".sst") || LeadingNumber(name) < missing->file_number)
+      continue;
+    return rocksdb::Status::Corruption(missing->relative_filename + " is missing",
+                                       "the MANIFEST may be outdated, since it lacks " + name);
+  }
+  return rocksdb::Status::OK();
+}
+
 rocksdb::Status ReplaceLostTables(rocksdb::Env* env, const std::string& dir,
                                   SuspectFiles* suspects) {
   rocksdb::FileLock* lock = nullptr;
@@ -73,6 +95,7 @@ rocksdb::Status ReplaceLostTables(rocksdb::Env* env, const std::string& dir,
   const absl::Cleanup unlock = [&] { env->UnlockFile(lock).PermitUncheckedError(); };
   std::vector<rocksdb::LiveFileMetaData> files, lost;
   PeekTableFiles(env, dir, &files).IgnoreError();  // Opening the database reports that.
+  if (rocksdb::Status s = CheckManifestIsCurrent(env, dir, files); !s.ok()) return s;
   for (const rocksdb::LiveFileMetaData& file : files) {
     rocksdb::Status s = TryOpenTable(env, dir + "/" + file.relative_filename, file.size);
     if (s.ok()) continue;
