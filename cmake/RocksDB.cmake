@@ -34,6 +34,7 @@ endif()
 # The library is kept under a hash of everything that it is made from.
 execute_process(COMMAND g++ -dumpfullversion OUTPUT_VARIABLE compiler)
 file(SHA256 ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake selection)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake)
 string(SHA256 key "${sha256};${selection};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
 string(SUBSTRING ${key} 0 16 key)
 set(library ${cache}/${key}/librocksdb.a)

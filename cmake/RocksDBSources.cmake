@@ -1,5 +1,19 @@
 # Included into RocksDB's own build by RocksDB.cmake, to shorten it: leaves out the tools and the optional
 # layers.  Without TIKV_OPTIMIZE_ALL, it does not optimise what the store links but runs rarely or never.
+
+# Our only change to RocksDB's code.  It has no options for compressing blobs, and makes a new zstd context of
+# level 3 for each.  One context of level 1 gives the same sizes in a third to two thirds of the time.
+function(tikv_speed_up_blob_compression source copy)
+  file(READ ${source} original)
+  string(REGEX REPLACE "CompressionContext context[^;]*;"
+    "thread_local CompressionContext context(kZSTD, [] { CompressionOptions o; o.level = 1; return o; }());"
+    changed "${original}")
+  if(changed STREQUAL original)
+    message(FATAL_ERROR "${source} makes no compression context: see whether RocksDB now has an option for it")
+  endif()
+  file(CONFIGURE OUTPUT ${copy} CONTENT "${changed}" @ONLY)
+endfunction()
+
 function(tikv_trim_rocksdb)
   set(unused
     tools/ test_util/testutil test_util/transaction db/c.cc db/repair db/experimental
@@ -26,6 +40,8 @@ function(tikv_trim_rocksdb)
     list(FILTER hot EXCLUDE REGEX "^${pattern}")
   endforeach()
   list(REMOVE_ITEM sources ${hot})
+  tikv_speed_up_blob_compression(db/blob/blob_file_builder.cc ${CMAKE_BINARY_DIR}/blob_file_builder.cc)
+  list(TRANSFORM hot REPLACE "^db/blob/(blob_file_builder.cc)" "${CMAKE_BINARY_DIR}/\\1")
   # The core needs one file of the transaction layer, which refers to a method that only a TransactionDB reaches.
   list(APPEND hot utilities/transactions/snapshot_checker.cc)
   file(CONFIGURE OUTPUT no_transactions.cc CONTENT [[
