@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -12,15 +14,30 @@ func agingLines() []group {
 	return []group{{lines: []line{{"aging/raw-queue", agedQueue}, {"aging/versions", versionsUnderGC}}}}
 }
 
-// readCost returns the store's CPU for one read, of as many as fit into a quarter of a second.
+// readCost returns the CPU for one read, of as many as fit into a quarter of a second.
 func (e *env) readCost(read func() error) (float64, error) {
-	before, reads := usageOf(e.cluster.Stores), 0.0
+	before, reads := e.readerMicros(), 0.0
 	for begin := time.Now(); time.Since(begin) < 250*time.Millisecond; reads++ {
 		if err := read(); err != nil {
 			return 0, err
 		}
 	}
-	return usageOf(e.cluster.Stores).minus(before).cpuMicros / reads, nil
+	return (e.readerMicros() - before) / reads, nil
+}
+
+// readerMicros is the CPU time of the threads that serve reads.  GC and compactions do their own work on others.
+func (e *env) readerMicros() (micros float64) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", e.cluster.Stores[0].Pid()))
+	for _, thread := range threads {
+		name, _ := os.ReadFile(thread + "/comm") // It may have ended.
+		stat, _ := os.ReadFile(thread + "/schedstat")
+		var nanos float64
+		reads := bytes.HasPrefix(name, []byte("grpc-server")) || bytes.HasPrefix(name, []byte("unified-read"))
+		if _, err := fmt.Sscan(string(stat), &nanos); err == nil && reads {
+			micros += nanos / 1e3
+		}
+	}
+	return micros
 }
 
 // followCost measures a read each second, on a store that is never idle.  It ends once the read has cost at most
