@@ -191,6 +191,20 @@ func TestDamagedTableThatIsMissingAtStartup(t *testing.T) {
 	awaitRefill(t, c, store, path, check)
 }
 
+func TestDamagedTableThatIsEmptiedInLevel0(t *testing.T) {
+	c := startForDamage(t, 3)
+	store := c.Stores[0]
+	succeed(t, c.LeadAll(testContext(t), store))
+	check, path := writeRows(t, c), damageRow(t, store)
+	succeed(t, os.Truncate(path, 0))
+	check()
+	if !store.Wait(time.Minute) {
+		t.Fatal("the store goes on with a file that it cannot drop")
+	}
+	succeed(t, store.Start())
+	awaitRefill(t, c, store, path, check)
+}
+
 func TestDamagedTableOfTheOnlyReplica(t *testing.T) {
 	c := startForDamage(t, 1)
 	writeRows(t, c)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/status.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server {
@@ -68,6 +69,9 @@ DamageRepair::Repair DamageRepair::Begin(const engine::DamagedFile& file) {
   } else if (repair.closed != nullptr) {
     LOG_ERROR(deps_.log, "a table file is damaged, asking PD to replace the replicas in it",
               {"file", file.name}, {"cf", engine::CfName(file.cf)}, {"error", file.error});
+  } else if (!file.discardable && file.cf != engine::Cf::kRaft) {
+    deps_.on_fatal(DataLoss("table file {} in level 0 is lost, which a restart repairs: {}",
+                            file.name, file.error));
   } else {
     LOG_ERROR(deps_.log, "a table file is damaged beyond repair: replace this store",
               {"file", file.name}, {"cf", engine::CfName(file.cf)}, {"error", file.error});

@@ -24,6 +24,8 @@ struct DamageRepairDependencies {
   log::Logger log;
   metrics::Registry* metrics = nullptr;
   std::function<void()> on_change;  // Of damaged_regions().  Runs on `background`.
+  // Ends the process, for damage that only opening the engine anew can repair.
+  std::function<void(const absl::Status&)> on_fatal;
 };
 
 // For each damaged file:

@@ -104,12 +104,7 @@ RaftStoreOptions Replication::RegionsOptions() {
   options.metrics = &process.metrics;
   options.admission = &process.admission;
   options.logger = process.log;
-  // Nothing that this process says can be trusted from here on: no destructor may run.
-  options.on_fatal = [this](const absl::Status& status) {
-    if (absl::IsResourceExhausted(status)) process.directory.ExitOnFullDisk(status);
-    LOG_FATAL(process.log, "fatal store error", {"error", status});
-    CHECK(false) << "fatal store error: " << Message(status);
-  };
+  options.on_fatal = std::bind_front(&Replication::ExitFatally, this);
   return options;
 }
 
@@ -180,14 +175,23 @@ void Replication::StartLoadMonitor() {
   load_monitor->Start();
 }
 
+// Nothing that this process says can be trusted from here on: no destructor may run.
+void Replication::ExitFatally(const absl::Status& status) {
+  if (absl::IsResourceExhausted(status)) process.directory.ExitOnFullDisk(status);
+  LOG_FATAL(process.log, "fatal store error", {"error", status});
+  CHECK(false) << "fatal store error: " << Message(status);
+}
+
 void Replication::StartDamageRepair() {
-  damage_repair.emplace(DamageRepairDependencies{.damage = engines.kv->damage(),
-                                                 .regions = regions->region_map(),
-                                                 .timers = &threads.completions,
-                                                 .background = &threads.background,
-                                                 .log = process.log,
-                                                 .metrics = &process.metrics,
-                                                 .on_change = [this] { reporter->ReportNow(); }});
+  damage_repair.emplace(
+      DamageRepairDependencies{.damage = engines.kv->damage(),
+                               .regions = regions->region_map(),
+                               .timers = &threads.completions,
+                               .background = &threads.background,
+                               .log = process.log,
+                               .metrics = &process.metrics,
+                               .on_change = [this] { reporter->ReportNow(); },
+                               .on_fatal = std::bind_front(&Replication::ExitFatally, this)});
   damage_repair->Start();
 }
 

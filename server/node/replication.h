@@ -63,6 +63,7 @@ struct Replication {
   void StartSpaceReclaimer();
   void StartLoadMonitor();
   void StartDamageRepair();
+  void ExitFatally(const absl::Status& status);
   // On the PD strand.
   void ThrottleSnapshots(uint64_t ended_before);
   void AddLoad(pdpb::StoreStats* stats);

@@ -114,7 +114,7 @@ void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::stri
   const std::optional<Cf> cf = CfByName(live.column_family_name);
   CHECK(cf.has_value()) << "checked at open";
   const bool discardable = *cf != Cf::kRaft && (damage.blankable || live.level > 0);
-  if (!discardable) suspects_->SetResponse(name, SuspectFiles::Response::kStopWrites);
+  if (*cf == Cf::kRaft) suspects_->SetResponse(name, SuspectFiles::Response::kStopWrites);
   verified_[name] = {.file = {name, *cf, damage.range, error, discardable},
                      .whole = whole,
                      .blankable = damage.blankable};

@@ -19,17 +19,22 @@ namespace {
 
 constexpr char kPlaceholderHost[] = "?";  // No machine has this name.
 
-rocksdb::Status TryOpenTable(rocksdb::Env* env, const std::string& path, uint64_t expected_size) {
+rocksdb::Status TryOpenTable(rocksdb::Env* env, const std::string& path,
+                             const rocksdb::LiveFileMetaData& file) {
   if (env->FileExists(path).IsNotFound()) return rocksdb::Status::Corruption(path, "it is missing");
   uint64_t size = 0;
   if (rocksdb::Status s = env->GetFileSize(path, &size); !s.ok()) return s;
-  if (size != expected_size) return rocksdb::Status::Corruption(path, "it has the wrong size");
+  if (size != file.size) return rocksdb::Status::Corruption(path, "it has the wrong size");
   rocksdb::SstFileReader reader(OptionsWith(env));
   rocksdb::Status s = reader.Open(path);
   // One that was blanked, but not yet compacted away, is repaired again.
   if (s.ok() && reader.GetTableProperties()->db_host_id == kPlaceholderHost)
     return rocksdb::Status::Corruption(path, "it was lost before the restart");
-  return s;
+  if (!s.ok() || file.level > 0 || !env->FileExists(path + kDamageMarkSuffix).ok()) return s;
+  // An open database cannot drop a file from level 0.
+  const auto damage = FindDamagedBlocks(env, path, {file.smallestkey, file.largestkey + '\0'})
+                          .value_or(std::nullopt);
+  return damage && !damage->blankable ? rocksdb::Status::Corruption(path, "it cannot be read") : s;
 }
 
 // The index sends every key up to the table's only one to its block, and there is no filter.  The
@@ -97,7 +102,7 @@ rocksdb::Status ReplaceLostTables(rocksdb::Env* env, const std::string& dir,
   PeekTableFiles(env, dir, &files).IgnoreError();  // Opening the database reports that.
   if (rocksdb::Status s = CheckManifestIsCurrent(env, dir, files); !s.ok()) return s;
   for (const rocksdb::LiveFileMetaData& file : files) {
-    rocksdb::Status s = TryOpenTable(env, dir + "/" + file.relative_filename, file.size);
+    rocksdb::Status s = TryOpenTable(env, dir + "/" + file.relative_filename, file);
     if (s.ok()) continue;
     // No other store has this one's own records.
     if (!s.IsCorruption() || file.column_family_name == CfName(Cf::kRaft)) return s;
