@@ -19,10 +19,12 @@ void SpaceReclaimer::StepAfter(Duration pause) {
 
 Duration SpaceReclaimer::Step() {
   constexpr Duration kLongestRest = std::chrono::minutes(1);
-  if (deps_.interval() == Duration(0) || !deps_.has_room()) return std::chrono::seconds(1);
+  if (deps_.interval() == Duration(0)) return std::chrono::seconds(1);
   const MonotonicTime begin = deps_.clock->Now();
-  absl::StatusOr<engine::ReclaimStep> step = deps_.engine->ReclaimSpace(
-      static_cast<uint64_t>(deps_.clock->Wall().seconds()), deps_.bytes_until_full());
+  const auto now = static_cast<uint64_t>(deps_.clock->Wall().seconds());
+  absl::StatusOr<engine::ReclaimStep> step =
+      deps_.has_room() ? deps_.engine->ReclaimSpace(now, deps_.bytes_until_full())
+                       : deps_.engine->ReclaimWhatFits(now);
   if (!step.ok()) {
     // Unavailable: the store is stopping and has ended the compaction.
     if (!absl::IsUnavailable(step.status())) {

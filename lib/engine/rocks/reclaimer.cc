@@ -83,6 +83,13 @@ absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring,
   return step;
 }
 
+absl::StatusOr<ReclaimStep> Reclaimer::StepWithin(uint64_t now, uint64_t free_bytes) {
+  write_limit_ = free_bytes / 2;
+  absl::StatusOr<ReclaimStep> step = Step(now, /*expiring=*/false, dead_entries_read_);
+  write_limit_.reset();
+  return step;
+}
+
 absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring, uint64_t dead_entries_read) {
   if (!std::exchange(indexed_, true)) IndexExistingFiles();
   sequence_ = db_->GetLatestSequenceNumber();
@@ -94,7 +101,7 @@ absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring, uint64_t dead_ent
   const bool may_flush = std::ranges::none_of(
       kAllCfs, [&](Cf cf) { return db_->GetOptions(Handle(cf)).disable_auto_compactions; });
   const bool slows_reads = dead_entries_read - dead_entries_read_ >= kDeadEntriesWorthAFlush;
-  if (!may_flush || !MemtablesHoldGarbage(expiring)) {
+  if (!may_flush || !FlushFits() || !MemtablesHoldGarbage(expiring)) {
     unflushed_since_.reset();
   } else if (idle || slows_reads || now >= unflushed_since_.value_or(now) + kMaxFlushDelay) {
     range_deleted_ = false;  // Before the flush, so that none is missed.
@@ -127,7 +134,8 @@ bool Reclaimer::MemtablesHoldGarbage(bool expiring) const {
 
 absl::Status Reclaimer::ReclaimBlobs(uint64_t now, ReclaimStep* step) {
   rocksdb::ColumnFamilyHandle* const family = Handle(kBlobFamily);
-  if (!HasBlobFiles(db_, family) || db_->GetOptions(family).disable_auto_compactions) {
+  if (write_limit_ || !HasBlobFiles(db_, family) ||
+      db_->GetOptions(family).disable_auto_compactions) {
     return absl::OkStatus();
   }
   // A damaged file that stops one of the two must not stop the other.
@@ -162,7 +170,9 @@ absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint
     ASSIGN_OR_RETURN(std::optional<Candidate> candidate, Measure(file.cf, span));
     if (candidate) candidates.push_back(*std::move(candidate));
   }
-  const std::vector<KeyRange> ranges = ChooseRanges(file.cf, candidates);
+  std::vector<KeyRange> ranges = ChooseRanges(file.cf, candidates);
+  if (std::erase_if(ranges, [&](const KeyRange& r) { return !CompactionFits(file.cf, r); }) > 0)
+    due = now;
   for (const KeyRange& range : ranges) {
     RETURN_IF_ERROR(compactor_->Compact(file.cf, range));
   }
@@ -252,6 +262,23 @@ std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
     }
   }
   return ranges;
+}
+
+bool Reclaimer::FlushFits() const {
+  uint64_t bytes = 0;
+  for (const Cf cf : kAllCfs) bytes += Property(cf, rocksdb::DB::Properties::kCurSizeAllMemTables);
+  return bytes <= write_limit_.value_or(UINT64_MAX);
+}
+
+// CompactionFitter sees to level 0.  Of a range without live keys, only the files at its ends stay.
+bool Reclaimer::CompactionFits(Cf cf, const KeyRange& range) const {
+  if (!write_limit_) return true;
+  const auto it = engine_->NewIterator(
+      cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true});
+  it->SeekToFirst();
+  const uint64_t dead =
+      it->Valid() || !it->status().ok() ? 0 : FileBytes(cf, range.begin, range.end);
+  return OverlappingFileBytes(cf, range) <= *write_limit_ + dead;
 }
 
 // The whole size of the files that overlap `range`; the maximum if one cannot be read.

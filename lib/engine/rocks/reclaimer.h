@@ -53,6 +53,8 @@ class Reclaimer {
   // See RocksKvEngine::ReclaimSpace.  `expiring`: whether values can expire.
   // `dead_entries_read`: as in Activity.
   absl::StatusOr<ReclaimStep> Step(uint64_t now, bool expiring, uint64_t dead_entries_read);
+  // A Step that moves no blobs, and postpones what might write more than half of `free_bytes`.
+  absl::StatusOr<ReclaimStep> StepWithin(uint64_t now, uint64_t free_bytes);
 
  private:
   // A range, and what compacting it is worth, in bytes.
@@ -71,6 +73,8 @@ class Reclaimer {
   absl::StatusOr<std::optional<Candidate>> MeasureTombstones(Cf cf, const KeyRange& range) const;
   std::vector<KeyRange> ChooseRanges(Cf cf, const std::vector<Candidate>& candidates) const;
 
+  bool FlushFits() const;
+  bool CompactionFits(Cf cf, const KeyRange& range) const;
   uint64_t OverlappingFileBytes(Cf cf, const KeyRange& range) const;
   uint64_t FileBytes(Cf cf, std::string_view begin, std::string_view end) const;
   uint64_t BlobBytes(Cf cf, std::string_view begin, std::string_view end) const;
@@ -88,6 +92,7 @@ class Reclaimer {
   std::atomic<bool> range_deleted_{false};  // Since the last flush of ours.
 
   bool indexed_ = false;
+  std::optional<uint64_t> write_limit_;      // During StepWithin.
   std::vector<GarbageIndex::File> pass_;     // What is left of this pass.
   uint64_t sequence_ = 0;                    // RocksDB's, when the last pass began.
   uint64_t memtable_entries_ = 0;            // Of values and versions, at the same moment.

@@ -240,5 +240,21 @@ TEST(GarbageSpansOf, IgnoresAPropertyThatIsCutOff) {
   }
 }
 
+TEST_F(ReclaimerTest, OnTheLastBytesOfADiskItDoesWhatFits) {
+  const auto free = std::make_shared<uint64_t>(100);
+  options_.free_bytes = [free] { return *free; };
+  Open();
+  WriteBatch batch;
+  batch.DeleteRange(kCf, Key(10), Key(kStored - 10));
+  Write(std::move(batch));
+  const auto share_after_passes = [this] {
+    for (int i = 0; i < 5; ++i) EXPECT_TRUE(db_->ReclaimWhatFits(now_).ok());
+    return ShareLeft();
+  };
+  EXPECT_EQ(share_after_passes(), 1);
+  *free = 16 << 20;
+  EXPECT_LT(share_after_passes(), 0.1);
+}
+
 }  // namespace
 }  // namespace tikv::engine

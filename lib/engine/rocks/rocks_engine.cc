@@ -108,6 +108,9 @@ class RocksEngine final : public RocksKvEngine {
     return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set),
                             activity_->dead_entries_read);
   }
+  absl::StatusOr<ReclaimStep> ReclaimWhatFits(uint64_t now) override {
+    return reclaimer_->StepWithin(now, options_.free_bytes ? options_.free_bytes() : 0);
+  }
   absl::Status RewriteBlobFiles() override { return blob_gc_->RewriteAll(); }
   std::unique_ptr<ExpirySweep> NewExpirySweep(uint64_t now) override {
     return engine::NewExpirySweep(this, db_.get(), &*compactor_,

@@ -151,6 +151,8 @@ class RocksKvEngine : public KvEngine {
   // must not overlap.
   virtual absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now, uint64_t room) = 0;
   absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) { return ReclaimSpace(now, UINT64_MAX); }
+  // ReclaimSpace for the last bytes of a disk: it leaves out what might write more than is free.
+  virtual absl::StatusOr<ReclaimStep> ReclaimWhatFits(uint64_t now) = 0;
   // Moves the live values out of all present blob files, a part at a time.  It must not overlap
   // with ReclaimSpace, and ends early like CompactRange.
   virtual absl::Status RewriteBlobFiles() = 0;

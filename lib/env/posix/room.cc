@@ -1,5 +1,6 @@
 #include "lib/env/posix/room.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 
@@ -16,7 +17,7 @@ absl::Status AwaitRoom(FileSystem* fs, const std::vector<std::string>& folders, 
     for (int pauses = 0;; ++pauses) {
       const auto space = fs->Space(folder);
       // What is wrong with the folder is for those to say who open it.
-      if (!space.ok() || space->capacity < wanted || space->available >= wanted) break;
+      if (!space.ok() || space->available >= std::min(wanted, space->capacity / 10)) break;
       if (pauses % kPausesPerTelling == 0) tell(folder, space->available);
       if (interrupted()) {
         return Cancelled("stopped while waiting for free space on the disk of {}", folder);

@@ -14,7 +14,8 @@ namespace tikv {
 
 // Waits until the disk of each folder has `wanted` free bytes, which a start may write: RocksDB
 // aborts when it cannot.  A program that ended there would be started again after longer and longer
-// pauses, and be away when there is room.  A disk that is smaller than that is not waited for.
+// pauses, and be away when there is room.  A tenth of the disk always suffices, since a store
+// itself fills a small one further than `wanted`.
 //
 // `tell` gets a folder whose disk is full and the bytes that are free there, first at once and then
 // every ten seconds.  Cancelled when `interrupted` says so.

@@ -45,8 +45,10 @@ TEST_F(AwaitRoomTest, AFullOneIs) {
   EXPECT_EQ(told_, std::vector<uint64_t>{99});
 }
 
-TEST_F(AwaitRoomTest, WhatIsTooSmallIsNot) {
-  FullDisk disk(2);
+TEST_F(AwaitRoomTest, ATenthOfASmallDiskSuffices) {
+  FullDisk disk(0);
+  interrupted_ = true;
+  EXPECT_EQ(Await(&disk, 500), absl::OkStatus());
   EXPECT_EQ(Await(&disk, 1001), absl::OkStatus());
   PosixFileSystem files;
   EXPECT_EQ(Await(&files), absl::OkStatus()) << "/proc has not a byte";
