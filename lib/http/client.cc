@@ -153,7 +153,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
       socket.expires_never();
       if (!error) return self->Handshake();
       if (error != beast::error::timeout) return self->Fail("connect", error);
-      std::ranges::rotate(endpoints, endpoints.begin() + 1);
+      std::rotate(endpoints.begin(), endpoints.begin() + 1, endpoints.end());
       self->Connect(std::move(endpoints));
     });
   }
