@@ -17,8 +17,8 @@ class CompressionTest : public TableFilesFixture {
     cf_options().dictionary_sample_bytes = 256 << 10;
   }
 
-  // Rows repeat, but not within a block.
-  static std::string Row(int i) { return Value(i % 20); }
+  // Rows repeat, but not within a block.  The few blocks that a dictionary samples must cover them.
+  static std::string Row(int i) { return Value(i % 13); }
   void Load(const std::function<std::string(int)>& value) {
     WriteBatch batch;
     for (int i = 0; i < kRows; ++i) batch.Put(kCf, Key(i), value(i));
