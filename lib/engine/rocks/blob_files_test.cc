@@ -249,6 +249,20 @@ TEST_F(BlobFilesTest, LittleGarbageGoesWhenTheDiskNearsFull) {
   EXPECT_LT(Stored(), 0.92);
 }
 
+TEST_F(BlobFilesTest, GarbageGoesOnTheLastBytesOfADiskIfTheLiveValuesFit) {
+  const auto free = std::make_shared<uint64_t>(100 << 10);
+  options_.free_bytes = [free] { return *free; };
+  Reopen();
+  Load();
+  DeleteRange(0, 150);
+  Settle();
+  EXPECT_FALSE(db_->ReclaimWhatFits(1)->compacted);
+  *free = 2 << 20;
+  while (db_->ReclaimWhatFits(1)->more) continue;
+  EXPECT_LT(Stored(), 0.92);
+  EXPECT_EQ(CountRightValues(), kBlobs - 150);
+}
+
 TEST_F(BlobFilesTest, AllCanBeRewrittenOrDrained) {
   Load();
   const std::string newest = BlobFiles().back();

@@ -65,6 +65,25 @@ absl::StatusOr<bool> BlobGc::Step() {
   return Relocate(files, round_);
 }
 
+absl::StatusOr<bool> BlobGc::StepWithin(uint64_t bytes) {
+  Files files;
+  db_->GetColumnFamilyMetaData(&files);
+  const uint64_t last = PlanRound(files);
+  const std::optional<KeyRange> range = NextTables(files, last);
+  if (!range || !BlobTotals(files).CrowdsDisk(0)) return false;
+  uint64_t written = 0;
+  for (const rocksdb::BlobMetaData& file : files.blob_files) {
+    if (file.blob_file_number <= last) written += file.total_blob_bytes - file.garbage_blob_bytes;
+  }
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files) {
+      if (table.largestkey >= range->begin && table.smallestkey <= range->end)
+        written += table.size;
+    }
+  }
+  return written <= bytes ? Relocate(files, last) : false;
+}
+
 absl::Status BlobGc::RewriteAll() {
   std::optional<uint64_t> last;
   for (uint64_t round = 0;;) {

@@ -33,6 +33,8 @@ class BlobGc {
 
   // Compacts a few table files, and returns true, if a round is under way or due.
   absl::StatusOr<bool> Step();
+  // The same on a full disk, unless that might write more than `bytes`.
+  absl::StatusOr<bool> StepWithin(uint64_t bytes);
   // As of the last step; see ReclaimStep.
   bool urgent() const { return urgent_; }
   // Runs rounds until no table file refers to one of the present blob files.

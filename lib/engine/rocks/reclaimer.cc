@@ -134,8 +134,12 @@ bool Reclaimer::MemtablesHoldGarbage(bool expiring) const {
 
 absl::Status Reclaimer::ReclaimBlobs(uint64_t now, ReclaimStep* step) {
   rocksdb::ColumnFamilyHandle* const family = Handle(kBlobFamily);
-  if (write_limit_ || !HasBlobFiles(db_, family) ||
-      db_->GetOptions(family).disable_auto_compactions) {
+  if (!HasBlobFiles(db_, family) || db_->GetOptions(family).disable_auto_compactions) {
+    return absl::OkStatus();
+  }
+  if (write_limit_) {
+    ASSIGN_OR_RETURN(step->urgent, blob_gc_->StepWithin(*write_limit_));
+    if (step->urgent) step->compacted = step->more = true;
     return absl::OkStatus();
   }
   // A damaged file that stops one of the two must not stop the other.

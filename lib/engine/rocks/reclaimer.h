@@ -53,7 +53,7 @@ class Reclaimer {
   // See RocksKvEngine::ReclaimSpace.  `expiring`: whether values can expire.
   // `dead_entries_read`: as in Activity.
   absl::StatusOr<ReclaimStep> Step(uint64_t now, bool expiring, uint64_t dead_entries_read);
-  // A Step that moves no blobs, and postpones what might write more than half of `free_bytes`.
+  // A Step that postpones what might write more than half of `free_bytes`.
   absl::StatusOr<ReclaimStep> StepWithin(uint64_t now, uint64_t free_bytes);
 
  private:
