@@ -86,7 +86,9 @@ void DamageRepair::Advance(const engine::DamagedFile& file, Repair* repair) {
   const bool only_copy = deps_.regions->HasOnlyReplica(start, end);
   deps_.damage->SetOnlyCopy(file.name, only_copy);
   if (!std::exchange(repair->only_copy, only_copy) && only_copy) {
-    LOG_ERROR(deps_.log, "a damaged table file holds the only replica of a region",
+    LOG_ERROR(deps_.log,
+              "a damaged table file holds the only replica of a region; compactions that need it "
+              "free no space until the damaged keys are deleted",
               {"file", file.name});
   }
   // This includes a snapshot that was accepted before the range was closed.

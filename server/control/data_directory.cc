@@ -110,6 +110,12 @@ void DataDirectory::ExitOnFullDisk(const absl::Status& status) const {
   _exit(1);
 }
 
+void DataDirectory::ExitOnError(const absl::Status& status) const {
+  LOG_FATAL(log_, "fatal store error", {"error", status});
+  PrintIfLoggingToFile(fmt::format("fatal store error: {}", Message(status)));
+  _exit(1);
+}
+
 void DataDirectory::PrintIfLoggingToFile(std::string_view text) const {
   if (!config_.log.file.filename.empty()) log::PrintToStderr("tikv-server", text, log_.style());
 }

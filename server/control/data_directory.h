@@ -47,6 +47,8 @@ class DataDirectory {
   absl::Status ExplainMissingLog(const absl::Status& status) const;
   // Runs no destructor.  What was acknowledged is on disk, and the rest is never answered.
   [[noreturn]] void ExitOnFullDisk(const absl::Status& status) const;
+  // Likewise, for any other failure of the disk or of a file.
+  [[noreturn]] void ExitOnError(const absl::Status& status) const;
 
  private:
   // Also to standard error, since the log file may be on the full disk.

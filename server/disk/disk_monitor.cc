@@ -91,8 +91,9 @@ std::vector<WatchedDisk> DiskMonitor::Measure() const {
 
 void DiskMonitor::Check() {
   const std::vector<WatchedDisk> disks = Measure();
-  const bool changed = !disks.empty() && SetUsage(std::ranges::max(disks, {}, &WatchedDisk::usage));
-  room_to_reclaim_ = std::ranges::all_of(disks, &WatchedDisk::HasRoomToReclaim);
+  bool changed = !disks.empty() && SetUsage(std::ranges::max(disks, {}, &WatchedDisk::usage));
+  const bool room = std::ranges::all_of(disks, &WatchedDisk::HasRoomToReclaim);
+  changed |= room_to_reclaim_.exchange(room) != room;
   if (const auto data = std::ranges::find(disks, "data", &WatchedDisk::name); data != disks.end())
     bytes_until_full_ = data->available - std::min(data->available, data->reserve);
   on_check_(changed);

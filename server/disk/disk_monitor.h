@@ -71,7 +71,8 @@ class DiskMonitor {
   explicit DiskMonitor(Options options) : options_(std::move(options)) {}
 
   // Checks once on the calling thread, then every second, or ten times as often near the reserve.
-  // `on_check` runs after each check and is told whether usage() has changed.  Call it once.
+  // `on_check` runs after each check and is told whether usage() or has_room_to_reclaim() has
+  // changed.  Call it once.
   void Start(std::function<void(bool changed)> on_check);
   // Blocks.  Leaves out the disks that cannot be measured.
   std::vector<WatchedDisk> Measure() const;

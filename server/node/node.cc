@@ -111,14 +111,11 @@ absl::Status Node::Serve(std::string arguments) {
 }
 
 void Node::OnDisksChecked(bool changed) {
+  if (!changed) return;
   const DiskMonitor& disks = *engines_.disks;
-  if (changed) {
-    replication_.regions->SetDiskUsage(static_cast<DiskUsage>(disks.usage()));  // Same numbers.
-    replication_.reporter->ReportNow();
-  }
-  // A store that has room itself cannot tell how close to the last byte the others are.
-  apis_.transactions->gc_worker.settings().writes_to_full_disks =
-      disks.full() && disks.has_room_to_reclaim();
+  replication_.regions->SetDiskUsage(static_cast<DiskUsage>(disks.usage()),  // Same numbers.
+                                     disks.has_room_to_reclaim());
+  replication_.reporter->ReportNow();
 }
 
 // From here on changes reach every part.

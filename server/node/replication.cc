@@ -178,8 +178,7 @@ void Replication::StartLoadMonitor() {
 // Nothing that this process says can be trusted from here on: no destructor may run.
 void Replication::ExitFatally(const absl::Status& status) {
   if (absl::IsResourceExhausted(status)) process.directory.ExitOnFullDisk(status);
-  LOG_FATAL(process.log, "fatal store error", {"error", status});
-  CHECK(false) << "fatal store error: " << Message(status);
+  process.directory.ExitOnError(status);
 }
 
 void Replication::StartDamageRepair() {

@@ -42,7 +42,12 @@ class DiskTable {
   Reluctance ReluctanceOf(uint64_t store) const { return Of(reluctances_, store); }
 
   DiskUsage own() const { return own_; }
-  void SetOwn(DiskUsage usage) { own_ = usage; }
+  // Whether this store, however full, can still log deletes and compact them.
+  bool has_room_to_reclaim() const { return room_to_reclaim_; }
+  void SetOwn(DiskUsage usage, bool room_to_reclaim = false) {
+    own_ = usage;
+    room_to_reclaim_ = room_to_reclaim;
+  }
   void Heard(uint64_t store, DiskUsage usage) { Keep(&others_, store, usage); }
   DiskUsage Of(uint64_t store) const { return Of(others_, store); }
   bool all_normal() const { return own_ == DiskUsage::kNormal && others_.empty(); }
@@ -69,6 +74,7 @@ class DiskTable {
   Reluctance own_reluctance_ = 0;
   ByStore<Reluctance> reluctances_;
   DiskUsage own_ = DiskUsage::kNormal;
+  bool room_to_reclaim_ = false;
   ByStore<DiskUsage> others_;
 };
 

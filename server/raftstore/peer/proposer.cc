@@ -101,6 +101,11 @@ RegionError Proposer::CheckDisks(const RequestHeader& header, const WriteCommand
   if (DeletesOnlyRanges(command)) return {};  // It takes a few bytes, and may free the disk.
   auto allowed = static_cast<DiskUsage>(header.disk_full_opt);
   if (command.only_deletes()) allowed = std::max(allowed, DiskUsage::kAlmostFull);
+  // A store that has room itself cannot tell how close to the last byte the others are.
+  if (allowed == DiskUsage::kAlmostFull && disks.own() != DiskUsage::kNormal &&
+      disks.has_room_to_reclaim()) {
+    allowed = DiskUsage::kAlreadyFull;
+  }
   std::vector<uint64_t> full;
   int voters = 0;
   for (const metapb::Peer& peer : peer_.region().peers()) {
@@ -111,7 +116,8 @@ RegionError Proposer::CheckDisks(const RequestHeader& header, const WriteCommand
   }
   if (disks.own() <= allowed && static_cast<int>(full.size()) * 2 < voters) return {};
   peer_.context().metrics->disk_full_writes.Add();
-  return RegionError::DiskFull(full, "writes are rejected until disk space is freed");
+  return RegionError::DiskFull(
+      full, "writes are rejected until disk space is freed; deleting a range still works");
 }
 
 void Proposer::Write(const RequestHeader& header, WriteCommand command,

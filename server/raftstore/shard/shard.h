@@ -81,7 +81,9 @@ class Shard : private ReadyLoop::Listener {
   // Has PD asked whether the replica is stale.
   void Doubt(RegionId region);
   // Leaders move away from a disk that is not normal.
-  void SetDiskUsage(DiskUsage usage) { context_.disks.SetOwn(usage); }
+  void SetDiskUsage(DiskUsage usage, bool room_to_reclaim) {
+    context_.disks.SetOwn(usage, room_to_reclaim);
+  }
   // Compactions may have removed data between these data keys.
   void OnDataShrunk(std::string_view begin, std::string_view end);
   void Tick(MonotonicTime now);

@@ -113,9 +113,9 @@ void RaftStore::SetCommitRule(const CommitRule& rule) {
   services_->PostToAll([rule](Shard& shard) { shard.SetCommitRule(rule); });
 }
 
-void RaftStore::SetDiskUsage(DiskUsage usage) {
+void RaftStore::SetDiskUsage(DiskUsage usage, bool room_to_reclaim) {
   services_->snapshot_receiver->Refuse(usage == DiskUsage::kAlreadyFull);
-  services_->PostToAll([usage](Shard& shard) { shard.SetDiskUsage(usage); });
+  services_->PostToAll([=](Shard& shard) { shard.SetDiskUsage(usage, room_to_reclaim); });
 }
 
 void RaftStore::OnDataShrunk(std::vector<engine::KeyRange> ranges) {

@@ -45,7 +45,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   // Turns on, for good, what this cluster format allows.
   void EnableFeatures(int format);
   // As the disk's watcher sees it, whenever it changes.
-  void SetDiskUsage(DiskUsage usage);
+  void SetDiskUsage(DiskUsage usage, bool room_to_reclaim = false);
   // Has the regions in these ranges of data keys measured again soon.
   void OnDataShrunk(std::vector<engine::KeyRange> ranges);
   // Raft, BatchRaft and Snapshot.  Before the server listens.

@@ -438,6 +438,14 @@ TEST(FullDisk, WritesAreRefusedAndDeletesMakeRoom) {
   EXPECT_EQ(c.Put("k2", "v"), "");
 }
 
+TEST(FullDisk, DeletesGoOnWhileThereIsRoomToCompactThem) {
+  TestCluster c(1, 1);
+  EXPECT_EQ(c.Put("k", "v"), "");
+  c.at(1).store().SetDiskUsage(DiskUsage::kAlreadyFull, /*room_to_reclaim=*/true);
+  EXPECT_EQ(c.Put("k2", "v").substr(0, 9), "disk full");
+  EXPECT_EQ(Remove(c, "k"), "");
+}
+
 TEST(FullDisk, OnlyAMemberSaysSoOfItself) {
   TestCluster c(3, 3);
   const uint64_t leader = c.Leader();

@@ -258,8 +258,7 @@ void GcWorker::OnView(ReadResult granted) {
 
 void GcWorker::Delete() {
   visit_.header.begin = began_ = deps_.clock->Now();
-  visit_.header.disk_full_opt =
-      settings_.writes_to_full_disks ? kvrpcpb::AllowedOnAlreadyFull : kvrpcpb::AllowedOnAlmostFull;
+  visit_.header.disk_full_opt = kvrpcpb::AllowedOnAlmostFull;
   deps_.storage->Run(visit_.header, std::make_unique<Deletion>(visit_.batch, visit_.unfinished,
                                                                Then(&GcWorker::OnDeleted)));
 }

@@ -59,7 +59,6 @@ struct GcDependencies {
 
 // May change at any time.
 struct GcSettings {
-  std::atomic<bool> writes_to_full_disks{false};  // Otherwise only to almost full ones.
   std::atomic<Duration> poll_interval{std::chrono::seconds(10)};
   std::atomic<size_t> batch_keys{512};
   std::atomic<uint64_t> max_write_bytes_per_sec{0};  // 0: no limit.
