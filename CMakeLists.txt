@@ -11,7 +11,7 @@ include(Targets)       # tikv_library, tikv_test, tikv_binary, tikv_proto
 enable_testing()
 
 # One folder, one target.  Order is free: dependencies are named in each folder.
-foreach(folder IN ITEMS proto lib protocol server pd client)
+foreach(folder IN ITEMS proto lib protocol server pd client backup)
   add_subdirectory(${folder})
 endforeach()
 if(TIKV_OPERATOR)

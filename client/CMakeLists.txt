@@ -23,7 +23,7 @@ tikv_test(NAME client_watch_test PCH proto
           watch/snapshot_pager_test.cc watch/span_map_test.cc
   DEPS client lib_sim)
 
-add_subdirectory(backup)
+add_subdirectory(admin)
 add_subdirectory(ctl)
 if(NOT TIKV_PGO)  # Those libraries hold no machine code, and only the same compiler could link them.
   add_subdirectory(package)

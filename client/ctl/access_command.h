@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/ctl/access_api.h"
+#include "client/admin/access_api.h"
 
 namespace tikv::client {
 

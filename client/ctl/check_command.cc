@@ -4,11 +4,11 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/parallel.h"
 #include "lib/base/bytes.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/file_system.h"
+#include "lib/env/posix/threads.h"
 #include "lib/rpc/typed.h"
 #include "proto/extensions.pb.h"
 
@@ -126,7 +126,7 @@ class Checker {
   // Checks about `count` regions from `key` on, and returns where to go on.
   absl::StatusOr<std::string> CheckPage(std::string key, uint64_t count) {
     json page;
-    RETURN_IF_ERROR(RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
+    RETURN_IF_ERROR(RetryWhileUnavailable(&PosixThreads(), pd_.timeout, [&]() -> absl::Status {
       ASSIGN_OR_RETURN(page, RegionsFrom(key, count));
       return absl::OkStatus();
     }));
@@ -144,7 +144,7 @@ class Checker {
       }
       return absl::OkStatus();
     };
-    RETURN_IF_ERROR(ParallelFor(by_leader.size(), kMostThreads, check_store));
+    RETURN_IF_ERROR(PosixThreads().ParallelFor(by_leader.size(), kMostThreads, check_store));
     return key;
   }
 
@@ -202,7 +202,7 @@ class Checker {
 
   Check CheckById(uint64_t id) const {
     Check check;
-    RETURN_IF_ERROR(RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
+    RETURN_IF_ERROR(RetryWhileUnavailable(&PosixThreads(), pd_.timeout, [&]() -> absl::Status {
       ASSIGN_OR_RETURN(const json region, RegionById(id));
       return (check = AskLeader(region)).status();
     }));
@@ -213,14 +213,15 @@ class Checker {
   absl::StatusOr<std::string> CheckAt(const std::string& key) {
     json region;
     Check check;
-    const absl::Status status = RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(const json found, RegionsFrom(key, 1));
-      region = found.front();
-      RETURN_IF_ERROR((check = AskLeader(region)).status());
-      const bool covers =
-          check->start_key() <= key && (check->end_key().empty() || key < check->end_key());
-      return covers ? absl::OkStatus() : Unavailable("its range keeps changing");
-    });
+    const absl::Status status =
+        RetryWhileUnavailable(&PosixThreads(), pd_.timeout, [&]() -> absl::Status {
+          ASSIGN_OR_RETURN(const json found, RegionsFrom(key, 1));
+          region = found.front();
+          RETURN_IF_ERROR((check = AskLeader(region)).status());
+          const bool covers =
+              check->start_key() <= key && (check->end_key().empty() || key < check->end_key());
+          return covers ? absl::OkStatus() : Unavailable("its range keeps changing");
+        });
     const std::optional<std::string> end =
         status.ok() ? check->end_key() : Unhex(CellOf(MemberOf(region, "end_key")));
     if (!end) return Annotate(status, fmt::format("cannot find the region at key {}", Hex(key)));
@@ -268,7 +269,7 @@ class Checker {
     progress_(fmt::format("replacing the replica of region {} on store {}", id, store));
     RETURN_IF_ERROR(RemoveReplica(id, store, check));
     return RetryWhileUnavailable(
-        std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
+        &PosixThreads(), std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
           ASSIGN_OR_RETURN(const json region, RegionById(id));
           if (std::ssize(MemberOf(region, "peers")) < check.replicas_size() ||
               !MemberOf(region, "pending_peers").empty()) {
@@ -286,7 +287,7 @@ class Checker {
   absl::Status RemoveReplica(uint64_t id, uint64_t store, const replicapb::CheckResponse& check) {
     uint64_t bad_peer = 0;
     return RetryWhileUnavailable(
-        std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
+        &PosixThreads(), std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
           ASSIGN_OR_RETURN(const json region, RegionById(id));
           if (Unhex(CellOf(MemberOf(region, "start_key"))) != check.start_key()) {
             return Aborted("the region was split or merged meanwhile; check all regions again");

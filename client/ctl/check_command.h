@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 #include "client/ctl/raw_command.h"
 #include "lib/rpc/channel.h"
 

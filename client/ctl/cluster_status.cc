@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 
 namespace tikv::client {
 

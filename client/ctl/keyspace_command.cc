@@ -75,12 +75,6 @@ absl::StatusOr<std::string> SetKeyspaceState(const PdApi& pd, const KeyspaceComm
 
 }  // namespace
 
-std::string KeyspacePath(const std::string& name) {
-  return fmt::format("{}/{}", kKeyspacesPath, http::PercentEncode(name));
-}
-
-bool AwaitsDeletion(const json& keyspace) { return keyspace.contains("deletion"); }
-
 absl::StatusOr<uint32_t> FindKeyspaceId(const PdApi& pd, const std::string& name) {
   ASSIGN_OR_RETURN(const json keyspace, CallKeyspace(pd, "GET", name));
   const json& id = MemberOf(keyspace, "id");

@@ -6,14 +6,10 @@
 #include <cstdint>
 #include <string>
 
-#include "client/ctl/access_api.h"
+#include "client/admin/access_api.h"
 
 namespace tikv::client {
 
-inline constexpr char kKeyspacesPath[] = "/pd/api/v2/keyspaces";
-std::string KeyspacePath(const std::string& name);
-// `keyspace`: as PD shows it.
-bool AwaitsDeletion(const nlohmann::json& keyspace);
 // Of a keyspace in any state.
 absl::StatusOr<uint32_t> FindKeyspaceId(const PdApi& pd, const std::string& name);
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 #include "client/ctl/raw_command.h"
 
 namespace tikv::client {

@@ -40,18 +40,6 @@ absl::StatusOr<RawOutput> Cas(RawClient* client, const RawCommand& c, const std:
 
 }  // namespace
 
-std::string Printable(std::string_view bytes) {
-  std::string out;
-  for (const char c : bytes) {
-    if (c >= 0x20 && c < 0x7F && c != '\\') {
-      out += c;
-    } else {
-      out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-    }
-  }
-  return out;
-}
-
 absl::StatusOr<std::string> DataFormat::Parse(const std::string& text) const {
   std::optional<std::string> bytes = hex ? Unhex(text) : text;
   if (!bytes) return InvalidArgument("\"{}\" is not hex", text);

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/admin/printable.h"
 #include "client/raw_client.h"
 
 namespace tikv::client {
@@ -44,8 +45,5 @@ struct RawCommand : DataFormat {
 };
 
 absl::StatusOr<RawOutput> RunRaw(RawClient* client, const RawCommand& command);
-
-// Bytes for a terminal: printable text as it is, everything else as \xNN.
-std::string Printable(std::string_view bytes);
 
 }  // namespace tikv::client

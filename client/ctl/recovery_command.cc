@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "client/ctl/access_api.h"
+#include "client/admin/access_api.h"
+#include "client/admin/pd_api.h"
 #include "client/ctl/cluster_status.h"
-#include "client/ctl/pd_api.h"
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"

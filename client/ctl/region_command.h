@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 #include "client/raw_client.h"
 
 namespace tikv::client {

@@ -7,6 +7,7 @@
 #include "client/ctl/raw_command.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"
+#include "lib/env/posix/threads.h"
 #include "lib/http/message.h"
 
 namespace tikv::client {
@@ -126,8 +127,8 @@ absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& typed)
     command.holder = fmt::format("tikv-ctl-{:08x}{:08x}", random(), random());
   }
   absl::StatusOr<json> answer;
-  const absl::Status safe =
-      RetryWhileUnavailable(std::chrono::seconds(command.wait_seconds), [&]() -> absl::Status {
+  const absl::Status safe = RetryWhileUnavailable(
+      &PosixThreads(), std::chrono::seconds(command.wait_seconds), [&]() -> absl::Status {
         answer = AskOkToStop(pd, command);
         if (PdAnswered(answer.status(), 503)) return Unavailable("PD is busy");
         RETURN_IF_ERROR(answer.status());

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/ctl/pd_api.h"
+#include "client/admin/pd_api.h"
 #include "client/ctl/raw_command.h"
 
 namespace tikv::client {

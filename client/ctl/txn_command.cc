@@ -4,8 +4,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/pd_api.h"
 #include "client/ctl/cluster_status.h"
-#include "client/ctl/pd_api.h"
 #include "client/txn/inspect.h"
 #include "client/txn/runtime.h"
 #include "lib/base/status.h"

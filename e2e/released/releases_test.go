@@ -54,7 +54,7 @@ func readLastRelease(t *testing.T) release {
 
 func describeTree(t *testing.T) release {
 	tree := release{Version: strings.TrimSpace(string(readSource(t, "VERSION"))), Format: currentFormat(t),
-		BackupFormat: readConstant(t, "client/backup/manifest.h", "kBackupFormat"), CRDs: map[string]string{}}
+		BackupFormat: readConstant(t, "backup/repository/manifest.h", "kBackupFormat"), CRDs: map[string]string{}}
 	const folder = "charts/tikv-operator/files/crds"
 	files, err := os.ReadDir(filepath.Join(sourceRoot, folder))
 	require.NoError(t, err)

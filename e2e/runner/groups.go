@@ -94,7 +94,7 @@ func allGroups() []Group {
 
 var basicGroups = []Group{{
 	Name: "unit", About: "unit tests of the libraries, the store, PD and the client", Minutes: 2, ColdMinutes: 5,
-	Unit: "^(proto|protocol|lib|raft|server|pd|client)_",
+	Unit: "^(proto|protocol|lib|raft|server|pd|client|backup)_",
 }, {
 	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 5, ColdMinutes: 2,
 	Targets: servers,
@@ -246,7 +246,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
-	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ protocol/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
+	Paths:   words("backup/ client/ctl/backup/ client/watch/ server/cdc/ server/backup/ server/importer/ pd/recovery/ protocol/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
 	Targets: servers,
 	Suites: []Suite{
 		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},
@@ -352,7 +352,7 @@ var sanitizerGroups = []Group{{
 }, {
 	Name: "sanitizers-rest", About: "the same for PD, the client and the simulator", Minutes: 4, ColdMinutes: 10,
 	Paths: words("pd/ client/"), Debian: clang, Preset: "asan",
-	Unit: "^(pd|client|e2e)_",
+	Unit: "^(pd|client|backup|e2e)_",
 }, {
 	Name: "sanitizers-reconcile", About: "the same for the operator's reconciler", Minutes: 9, ColdMinutes: 5,
 	Paths: words("operator/"), Debian: clang, Preset: "asan",

@@ -49,9 +49,16 @@ LAYERS = {
         client
         client/driver
         client/txn
-        client/watch
+        client/watch client/admin
+        backup/port
+        backup/repository
+        backup/cluster
+        backup/settings
+        backup/snapshot backup/restore
+        backup/log backup/migration
+        backup/standby
         client/ctl
-        client/backup
+        client/ctl/backup
         client/ctl/main
     """,
     "operator": """
@@ -89,7 +96,7 @@ def is_fixture(path: str) -> bool:
 
 def part_of(path: str) -> str:
     top = path.split("/")[0]
-    return "shared" if top in ("lib", "proto", "protocol") else top
+    return {"lib": "shared", "proto": "shared", "protocol": "shared", "backup": "client"}.get(top, top)
 
 
 def is_known(path: str) -> bool:

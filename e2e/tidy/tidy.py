@@ -30,7 +30,7 @@ ADAPTERS = {
     r"nghttp2/": ("lib/rpc", "lib/http"),
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
     r"curl/": ("lib/objstore",),
-    r"lzma\.h": ("server/storage/raw", "client/backup"),
+    r"lzma\.h": ("server/storage/raw", "backup/repository"),
     r"mysql(d_error)?\.h": ("operator/node",),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),

@@ -1,5 +1,5 @@
 tikv_library(NAME lib_env
-  SOURCES file_system.cc random.cc
+  SOURCES file_system.cc random.cc threads.cc
   DEPS lib_base)
 foreach(folder IN ITEMS posix)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "lib/base/await.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/sleep.h"
@@ -180,7 +179,7 @@ absl::StatusOr<bool> BackupJob::MayHaveRawKeys(const RegionView& view, const Key
 absl::Status BackupJob::CheckBetweenKeys(const RequestHeader& header, const KeySpan& span) const {
   if (!flags_.refuse_raw_keys) return absl::OkStatus();
   ASSIGN_OR_RETURN(const ReadResult read,
-                   AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
+                   deps_.threads->AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
                      deps_.engine->AsyncRead(header, std::move(done));
                    }));
   return read.error ? Unavailable("{}", read.error.message()) : CheckNoRawKeys(read.view, span);
@@ -203,7 +202,7 @@ std::optional<backup::BackupResponse> BackupJob::Next() {
   while (!output_.cancelled()) {
     std::optional<Part> part = TakePart();
     if (!part) break;
-    const auto details = Await<absl::StatusOr<RegionDetails>>(
+    const auto details = deps_.threads->Await<absl::StatusOr<RegionDetails>>(
         [&](auto done) { deps_.regions->DescribeRegion(part->region, std::move(done)); });
     if (!details.ok() || !details->is_leader || !details->leader) continue;
     const metapb::Region& region = details->region_local_state.region();
@@ -237,13 +236,13 @@ std::optional<backup::BackupResponse> BackupJob::Next() {
 absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
                                backup::BackupResponse* response) {
   // Without a quorum, a commit in flight can hold the snapshot up indefinitely.
-  ASSIGN_OR_RETURN(ReadResult read, AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
-                     if (request_.is_raw_kv())
-                       return deps_.engine->AsyncRead(header, std::move(done));
-                     deps_.transactions->Run(header, std::make_unique<TakeSnapshot>(
-                                                         response->start_key(), response->end_key(),
-                                                         txn_, std::move(done)));
-                   }));
+  ASSIGN_OR_RETURN(
+      ReadResult read, deps_.threads->AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
+        if (request_.is_raw_kv()) return deps_.engine->AsyncRead(header, std::move(done));
+        deps_.transactions->Run(
+            header, std::make_unique<TakeSnapshot>(response->start_key(), response->end_key(), txn_,
+                                                   std::move(done)));
+      }));
   if (read.error) {
     response->mutable_error()->set_allocated_region_error(read.error.Release());
     return absl::OkStatus();

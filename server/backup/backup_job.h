@@ -25,6 +25,7 @@ struct BackupDependencies {
   TxnStorage* transactions = nullptr;
   const ExternalStorage* storage = nullptr;
   Clock* clock = nullptr;
+  Threads* threads = nullptr;
   std::string redaction;  // security.redact-info-log.  It applies to errors, which are logged too.
   std::function<uint64_t()> max_file_bytes;
   SeenKeyKinds* key_kinds = nullptr;  // May be null.

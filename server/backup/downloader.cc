@@ -1,6 +1,5 @@
 #include "server/backup/downloader.h"
 
-#include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/portable_table.h"
 #include "protocol/backup.h"
@@ -119,7 +118,7 @@ absl::StatusOr<std::unique_ptr<File>> Downloader::Fetch(
 absl::Status Downloader::Stage(const import_sstpb::DownloadRequest& request, const File& table,
                                bool newest_only, const CancelCheck& cancelled,
                                ImportWriter* writer) const {
-  const auto region = Await<absl::StatusOr<RegionDetails>>([&](auto done) {
+  const auto region = deps_.threads->Await<absl::StatusOr<RegionDetails>>([&](auto done) {
     deps_.regions->DescribeRegion(RegionId(request.sst().region_id()), std::move(done));
   });
   const std::string region_end = region.ok() ? region->region_local_state.region().end_key() : "";

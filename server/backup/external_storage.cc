@@ -6,8 +6,8 @@
 
 namespace tikv::server {
 
-ExternalStorage::ExternalStorage(objstore::Connector* connector,
-                                 const std::vector<std::string>& allowed_urls)
+AllowedStorage::AllowedStorage(objstore::Connector* connector,
+                               const std::vector<std::string>& allowed_urls)
     : connector_(connector) {
   for (const std::string& url : allowed_urls) {
     const auto location = objstore::ParseLocation(url);
@@ -16,7 +16,7 @@ ExternalStorage::ExternalStorage(objstore::Connector* connector,
   }
 }
 
-absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> ExternalStorage::Open(
+absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> AllowedStorage::Open(
     const objstore::Location& requested, CancelCheck cancelled) const {
   ASSIGN_OR_RETURN(const objstore::Location named, objstore::Normalize(requested));
   const objstore::Location location = connector_->Resolve(named);

@@ -15,16 +15,24 @@
 
 namespace tikv::server {
 
-// Requests name any path or server, so a store opens only what its configuration allows.
-// Thread-safe.
+// The port to the files of backups.  Thread-safe.
 class ExternalStorage {
  public:
-  // `connector` must outlive it.  REQUIRES: the URLs are valid.
-  ExternalStorage(objstore::Connector* connector, const std::vector<std::string>& allowed_urls);
+  virtual ~ExternalStorage() = default;
+  // Does no I/O.
+  virtual absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> Open(
+      const objstore::Location& requested, CancelCheck cancelled) const = 0;
+};
 
-  // Does no I/O.  PermissionDenied outside of the allowed locations.
+// Requests name any path or server, so a store opens only what its configuration allows.
+class AllowedStorage final : public ExternalStorage {
+ public:
+  // `connector` must outlive it.  REQUIRES: the URLs are valid.
+  AllowedStorage(objstore::Connector* connector, const std::vector<std::string>& allowed_urls);
+
+  // PermissionDenied outside of the allowed locations.
   absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> Open(const objstore::Location& requested,
-                                                              CancelCheck cancelled) const;
+                                                              CancelCheck cancelled) const override;
 
  private:
   objstore::Connector* const connector_;

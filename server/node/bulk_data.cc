@@ -5,6 +5,7 @@
 
 #include "lib/base/status.h"
 #include "lib/env/posix/environment.h"
+#include "lib/env/posix/threads.h"
 #include "server/backup/range_change_items.h"
 #include "server/raftstore/router/region_map.h"
 #include "server/service/backup_service.h"
@@ -65,9 +66,10 @@ void BulkData::RegisterBackup(rpc::Server* server) {
   ResizeBackupPools(process_.config);
   object_stores_.emplace(&process_.files, &process_.clock, EnvironmentVariable);
   external_storage_.emplace(&*object_stores_, process_.config.backup.allowed_locations);
-  downloader_.emplace(DownloaderDependencies{
-      replication_.identity.api, &*external_storage_, &*importer_, &*staging_,
-      replication_.regions.get(), &process_.clock, [this] { return engines_.disks->full(); }});
+  downloader_.emplace(DownloaderDependencies{replication_.identity.api, &*external_storage_,
+                                             &*importer_, &*staging_, replication_.regions.get(),
+                                             &process_.clock, &PosixThreads(),
+                                             [this] { return engines_.disks->full(); }});
   const BackupDependencies jobs{
       .store = replication_.identity.store,
       .api = replication_.identity.api,
@@ -77,6 +79,7 @@ void BulkData::RegisterBackup(rpc::Server* server) {
       .transactions = &apis_.transactions->storage,
       .storage = &*external_storage_,
       .clock = &process_.clock,
+      .threads = &PosixThreads(),
       .redaction = process_.config.security.redact_info_log,
       .max_file_bytes =
           [this] {

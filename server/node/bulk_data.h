@@ -40,7 +40,7 @@ class BulkData {
   std::optional<PeerCleaner> peer_cleaner_;
   std::optional<Importer> importer_;
   std::optional<objstore::Connector> object_stores_;
-  std::optional<ExternalStorage> external_storage_;
+  std::optional<AllowedStorage> external_storage_;
   std::optional<Downloader> downloader_;
 };
 

@@ -1,7 +1,7 @@
 // The arguments of `backup`, `restore`, `standby` and `migrate`.
 #include <CLI/CLI.hpp>
 
-#include "client/backup/commands.h"
+#include "client/ctl/backup/commands.h"
 #include "client/ctl/main/arguments.h"
 
 namespace tikv::client {

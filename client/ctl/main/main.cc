@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "client/backup/commands.h"
+#include "client/ctl/backup/commands.h"
 #include "client/ctl/bench_command.h"
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/compact_command.h"

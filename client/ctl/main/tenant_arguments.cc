@@ -1,8 +1,8 @@
 // The arguments of `access` and `keyspace`.
 #include <CLI/CLI.hpp>
 
-#include "client/backup/purge.h"
 #include "client/ctl/access_command.h"
+#include "client/ctl/backup/purge.h"
 #include "client/ctl/keyspace_command.h"
 #include "client/ctl/main/arguments.h"
 

@@ -1,0 +1,137 @@
+#include "backup/cluster/regions.h"
+
+#include <algorithm>
+
+#include "backup/repository/manifest.h"
+#include "lib/base/boundaries.h"
+#include "lib/base/status.h"
+#include "proto/kvrpcpb_txn.pb.h"
+#include "protocol/backup.h"
+
+namespace tikv::client {
+namespace {
+
+absl::Status VisitInParallel(ClusterLink* cluster, const RangeSet::Range& range,
+                             RegionVisitor visit) {
+  constexpr size_t kThreads = 32;
+  ASSIGN_OR_RETURN(std::vector<std::string> bounds, cluster->Boundaries(range));
+  bounds.insert(bounds.begin(), range.start);
+  bounds.push_back(range.end);
+  return cluster->threads().ParallelFor(bounds.size() - 1, kThreads, [&](size_t i) {
+    return VisitRegions(cluster, {bounds[i], bounds[i + 1]}, visit);
+  });
+}
+
+template <class Response, class Request>
+absl::Status CallLeader(ClusterLink* cluster, const RegionLeader& leader, const std::string& method,
+                        Request request, uint64_t token = 0) {
+  *request.mutable_context() = leader.Context();
+  request.mutable_context()->set_cluster_id(cluster->id());
+  if (cluster->api() == kvrpcpb::V2) request.mutable_context()->set_api_version(kvrpcpb::V2);
+  const auto response = cluster->CallStore<Response>(
+      leader.address, "/tikvpb.Tikv/" + method, request,
+      {.timeout = std::chrono::seconds(30), .metadata = FenceHeaders(token)});
+  if (absl::IsPermissionDenied(response.status())) return response.status();
+  if (!response.ok()) return absl::UnavailableError(response.status().message());
+  if (response->has_region_error()) return StatusOf(response->region_error());
+  return response->error().empty() ? absl::OkStatus()
+                                   : absl::FailedPreconditionError(response->error());
+}
+
+// OK if the region lies within the range.  Else it is split, and must be looked up again.
+absl::Status SplitAtEnds(ClusterLink* cluster, const metapb::Region& region,
+                         const RangeSet::Range& range) {
+  pdpb::SplitRegionsRequest request;
+  request.set_retry_limit(3);
+  if (region.start_key() < range.start) request.add_split_keys(range.start);
+  if (RangeSet::EndsBefore(range.end, region.end_key())) request.add_split_keys(range.end);
+  if (request.split_keys().empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(cluster->CallPd<pdpb::SplitRegionsResponse>("SplitRegions", request).status());
+  return Unavailable("region {} is not split at the ends of the range", region.id());
+}
+
+}  // namespace
+
+absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVisitor visit) {
+  std::optional<MonotonicTime> failing_since;
+  for (;;) {
+    const absl::StatusOr<RegionLeader> leader = cluster->Locate(range.start);
+    absl::Status status = leader.status();
+    RangeSet::Range share = range;
+    if (leader.ok()) {
+      if (RangeSet::EndsBefore(leader->region.end_key(), range.end))
+        share.end = leader->region.end_key();
+      status = Annotate(visit(*leader, share),
+                        fmt::format("store {} at {}", leader->peer.store_id(), leader->address));
+    }
+    if (status.ok() && share.end != range.end) {
+      range.start = share.end;
+      failing_since.reset();
+      continue;
+    }
+    const MonotonicTime now = cluster->clock().Now();
+    if (!failing_since) failing_since = now;
+    if (!absl::IsUnavailable(status) || now - *failing_since > cluster->patience()) return status;
+    cluster->threads().Sleep(std::clamp<Duration>(
+        now - *failing_since, std::chrono::milliseconds(50), std::chrono::seconds(1)));
+  }
+}
+
+rpc::Metadata FenceHeaders(uint64_t token) {
+  if (token == 0) return {};
+  return {{std::string(protocol::kRestoreFenceHeader), std::to_string(token)}};
+}
+
+absl::Status StatusOf(const errorpb::Error& error) {
+  if (error.has_disk_full()) return ResourceExhausted("a disk is full: {}", error.message());
+  if (error.has_flashbackinprogress() || error.has_flashbacknotprepared())
+    return Aborted("another run or a flashback has taken the range over: {}", error.message());
+  return absl::UnavailableError(error.message());
+}
+
+absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token,
+                      absl::FunctionRef<absl::Status()> check) {
+  kvrpcpb::PrepareFlashbackToVersionRequest request;
+  request.set_start_ts(token);
+  ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
+  RangeSet::Range fenced = range;
+  if ((kinds & protocol::kTxnKeys) != 0)
+    fenced = {DecodableBefore(range.start), DecodableAfter(range.end)};
+  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
+    RETURN_IF_ERROR(SplitAtEnds(cluster, leader.region, fenced));
+    RETURN_IF_ERROR(check());
+    return CallLeader<kvrpcpb::PrepareFlashbackToVersionResponse>(
+        cluster, leader, "KvPrepareFlashbackToVersion", request);
+  });
+}
+
+absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token) {
+  kvrpcpb::FlashbackToVersionRequest request;
+  request.set_start_ts(token);
+  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
+    const absl::Status lifted = CallLeader<kvrpcpb::FlashbackToVersionResponse>(
+        cluster, leader, "KvFlashbackToVersion", request);
+    return absl::IsAborted(lifted) ? absl::OkStatus() : lifted;
+  });
+}
+
+absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
+                         const RangeSet::Range& range, uint64_t token) {
+  const auto clear = [&](const RegionLeader& leader, const RangeSet::Range& share) -> absl::Status {
+    ASSIGN_OR_RETURN(const RangeSet::Range keys, cluster->UserRange(part, share));
+    const auto over_keys = [&](auto request) {
+      request.set_start_key(keys.start);
+      request.set_end_key(keys.end);
+      return request;
+    };
+    if (part == kRawPart) {
+      return CallLeader<kvrpcpb::RawDeleteRangeResponse>(
+          cluster, leader, "RawDeleteRange", over_keys(kvrpcpb::RawDeleteRangeRequest()), token);
+    }
+    return CallLeader<kvrpcpb::DeleteRangeResponse>(
+        cluster, leader, "KvDeleteRange", over_keys(kvrpcpb::DeleteRangeRequest()), token);
+  };
+  return VisitInParallel(cluster, range, clear);
+}
+
+}  // namespace tikv::client

@@ -1,0 +1,32 @@
+// Requests to the leaders of all regions of a range.  Ranges are in the form of region boundaries.
+// Calls block.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include "backup/cluster/cluster_link.h"
+
+namespace tikv::client {
+
+// Gets a region and its share of the range.  After Unavailable, the region is looked up again.
+using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const RangeSet::Range&)>;
+// In ascending order.  Gives up after the cluster's patience without progress.
+absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVisitor visit);
+
+// What a request must say to pass the fence with this token; nothing for 0.
+rpc::Metadata FenceHeaders(uint64_t token);
+// Unavailable if the request may be repeated.
+absl::Status StatusOf(const errorpb::Error& error);
+
+// Splits regions at the range's ends, and keeps clients out of it (protocol/backup.h).  Where
+// boundaries must be decodable, the fence reaches to the nearest keys that are.
+// An error from `check`, which is called from several threads before each region, ends it.
+absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token,
+                      absl::FunctionRef<absl::Status()> check);
+// Leaves the fences of higher tokens alone.
+absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token);
+// Deletes all data of a part (kTxnPart or kRawPart) behind that fence.
+absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
+                         const RangeSet::Range& range, uint64_t token);
+
+}  // namespace tikv::client

@@ -1,0 +1,61 @@
+// LogLineage: proves that a cluster still has the history that its log has recorded.
+#pragma once
+
+#include "backup/cluster/cluster_link.h"
+#include "backup/repository/log_piece.h"
+
+namespace tikv::client {
+
+// PD's item protocol::kLogWriterItem.
+struct LogWriterRecord {
+  std::string location;  // Repository::Id.
+  std::string writer;    // Repository::writer_id.
+  std::string history;
+  uint64_t begin_ts = 0;  // Earlier pieces may be of another history.
+  uint64_t ts = 0;        // No piece ends later.
+  // The last row up to `ts` that was not deleted with a range since: its key in hex, or "" if there
+  // is none, and the checksum of what a read finds there.
+  std::string last_key;
+  Checksum last_pair;
+};
+
+// OutOfRange says why the log cannot go on without a gap.  Aborted means that this writer must end.
+// README.md has the reasoning.  Calls block.  Not thread-safe.
+class LogLineage {
+ public:
+  // `cluster` must outlive it.
+  LogLineage(ClusterLink* cluster, std::string location, std::string writer)
+      : cluster_(*cluster), location_(std::move(location)), writer_(std::move(writer)) {}
+
+  // Reads PD's record.  Call it first, and again after any error.
+  absl::Status Load();
+  // FailedPrecondition if a log at another location is advancing.
+  absl::Status CheckNoOtherLog();
+  // Where the log at this location last began; 0 if PD knows of none.
+  uint64_t begin_ts() const { return record_.location == location_ ? record_.begin_ts : 0; }
+  // Goes on from `ts`.  REQUIRES: GC is held there, and it is not below begin_ts().
+  absl::Status Resume(uint64_t ts);
+  // Begins anew after this backup.
+  absl::Status Begin(const Manifest& backup);
+  // Call it before the piece is written.
+  absl::Status Extend(const LogPiece& piece);
+  // Call it afterwards, to show the piece's end as the log's position.
+  absl::Status Publish();
+
+ private:
+  absl::Status Save();
+  absl::StatusOr<bool> StoresRestarted();
+  absl::Status CheckLastRow();
+
+  ClusterLink& cluster_;
+  const std::string location_;
+  const std::string writer_;
+  LogWriterRecord record_;
+  std::string stored_;  // PD's item, as this writer last saw it.
+  bool has_saved_ = false;
+  uint64_t position_ = 0;
+  uint64_t next_position_ = 0;
+  std::map<uint64_t, int64_t> store_starts_;
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,42 @@
+// LogUpkeep: keeps a continuous backup quick to restore, and bounded in size.
+#pragma once
+
+#include <atomic>
+
+#include "backup/log/follow.h"
+#include "backup/repository/log_store.h"
+
+namespace tikv::client {
+
+// Merges small pieces, has the stores write an increment when the log since the last backup is
+// long, and removes old pieces.  It works on threads of its own, so that the log never waits.
+// Failures are warnings.  Not thread-safe.
+class LogUpkeep {
+ public:
+  // All must outlive it.
+  LogUpkeep(ClusterLink* cluster, Repository* repository, const FollowOptions* options,
+            Progress* progress)
+      : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
+  // Interrupts an increment, which the next run resumes.
+  ~LogUpkeep() { stopping_ = true; }
+
+  // Starts a pass, unless one is running.
+  void Request();
+
+ private:
+  absl::Status Pass();
+  bool NeedsIncrement(const LogIndex& index, const Manifest& latest);
+  void WriteIncrement(uint64_t parent_ts);
+
+  ClusterLink& cluster_;
+  Repository& repository_;
+  const FollowOptions& options_;
+  Progress& progress_;
+  LogStore store_{&repository_, cluster_.id()};
+  std::atomic<bool> stopping_ = false;
+  std::atomic<MonotonicTime> next_increment_{};  // At the earliest; never while one runs.
+  BackgroundJob increment_{&cluster_.threads(), "increment"};
+  BackgroundJob pass_{&cluster_.threads(), "log-upkeep"};
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,99 @@
+// Catalog: one cluster's backups at a location, and what can be restored from them.  Pure.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <optional>
+#include <vector>
+
+#include "backup/repository/log_index.h"
+#include "backup/repository/manifest.h"
+#include "lib/env/clock.h"
+
+namespace tikv::client {
+
+// A full backup, and increments that each follow the one before.  Never empty.
+using Chain = std::vector<const Manifest*>;
+
+// What a restore applies.
+struct RestorePoint {
+  Chain chain;
+  uint64_t ts = 0;  // Later commits of the last increment are left out.
+};
+
+// Both kinds of data.  Raw data has no history, and comes from one backup.
+struct RestoreSource {
+  std::vector<const Manifest*> Backups() const;
+  // Of the newest data in it.
+  uint64_t Time() const { return std::max(TxnTime(), raw == nullptr ? 0 : raw->ts); }
+  uint64_t TxnTime() const { return std::max(point.ts, log_ts); }
+
+  RestorePoint point;
+  uint64_t log_ts = 0;  // Not 0: the log leads from the point to here.
+  bool has_txn = false;
+  const Manifest* raw = nullptr;
+};
+
+// A standby has taken the cluster's place, with its commits up to `ts`.
+struct Promotion {
+  uint64_t successor = 0;  // Its cluster id; 0: there is none.
+  uint64_t ts = UINT64_MAX;
+};
+
+// A full backup and its increments stay if either rule says so.
+struct Retention {
+  size_t keep_last = 1;
+  Duration keep_for{0};
+};
+
+// Results point into it.
+struct Catalog {
+  // Null unless it is complete.
+  const Manifest* Find(const std::string& name) const;
+  // Oldest first, and of two at one timestamp the increment first.
+  std::vector<const Manifest*> ByTime() const;
+  // Of the backups up to `ts` that have this part.
+  const Manifest* LatestWith(const std::string& part, uint64_t ts) const;
+  // DataLoss if an ancestor is missing.
+  absl::StatusOr<Chain> ChainOf(const Manifest& last) const;
+  // By name, by time, or else the latest.  Never an older state than was asked for.
+  absl::StatusOr<RestorePoint> Choose(const std::string& name, std::optional<uint64_t> ts) const;
+  // Without a name, backups that were each made of one part are combined, and the log adds
+  // what they lack.  `only`: a part, or "".
+  absl::StatusOr<RestoreSource> ChooseSource(const std::string& name, std::optional<uint64_t> ts,
+                                             const std::string& only) const;
+  // The last backup before `ts` from which the log leads there.  DataLoss if there is none.
+  absl::StatusOr<RestoreSource> ChooseWithLog(uint64_t ts, const std::string& only) const;
+  // Forgets later backups, so that a restore that is resumed makes the same choice.
+  void DropAfter(uint64_t txn_ts, uint64_t raw_ts);
+  // Without the backups that are marked, or that build on one.
+  std::vector<Window> Windows() const;
+  bool IsMarked(const Manifest& backup) const;
+  // The complete increments that need the backup `name`, each before its parent.
+  std::vector<const Manifest*> Descendants(const std::string& name) const;
+  // What may be removed, each before its parent.  A chain counts towards `keep_last` only if its
+  // full backup was requested, and each of its backups `is_intact`.  One intact chain always stays.
+  std::vector<const Manifest*> Expired(const Retention& retention, WallTime now,
+                                       absl::FunctionRef<bool(const Manifest&)> is_intact) const;
+
+  uint64_t cluster_id = 0;
+  // All by name.
+  std::map<std::string, Manifest> complete;
+  std::map<std::string, Manifest> unfinished;
+  std::map<std::string, absl::Status> damaged;  // Their manifests cannot be read.
+  std::vector<BackupId> marked;                 // Their files have failed a check.
+  std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
+  LogIndex log;
+  Promotion promotion;
+
+ private:
+  absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,
+                                              const std::string& only) const;
+  const Manifest* ParentOf(const Manifest& backup) const;
+  // The full backup of each complete one that has all its ancestors, by the name of the latter.
+  std::map<std::string, const Manifest*> Bases(bool with_marked) const;
+  absl::Status CheckNotDamaged(const std::string& name) const;
+  absl::StatusOr<RestorePoint> ChooseByTime(uint64_t ts) const;
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,49 @@
+#include "backup/repository/catalog_choice.h"
+
+#include <algorithm>
+#include <set>
+
+#include "lib/base/status.h"
+
+namespace tikv::client {
+
+absl::StatusOr<std::vector<Catalog>> LoadCatalogs(Repository* repository,
+                                                  const std::string& cluster_id) {
+  ASSIGN_OR_RETURN(const std::vector<uint64_t> ids, repository->catalog().Clusters());
+  std::vector<Catalog> catalogs;
+  for (const uint64_t id : ids) {
+    if (!cluster_id.empty() && cluster_id != std::to_string(id)) continue;
+    ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(id));
+    if (catalog.complete.size() + catalog.unfinished.size() + catalog.damaged.size() > 0)
+      catalogs.push_back(std::move(catalog));
+  }
+  return catalogs;
+}
+
+absl::StatusOr<Catalog> ChooseCatalog(Repository* repository, const CatalogChoice& choice) {
+  ASSIGN_OR_RETURN(std::vector<Catalog> catalogs, LoadCatalogs(repository, choice.cluster_id));
+  std::erase_if(catalogs, [&name = choice.name](const Catalog& c) {
+    return name.empty() ? c.complete.empty() && c.damaged.empty()
+                        : !c.complete.contains(name) && !c.damaged.contains(name) &&
+                              !c.unfinished.contains(name);
+  });
+  if (catalogs.empty())
+    return NotFound("there is no {}complete backup at {}",
+                    choice.name.empty() && choice.cluster_id.empty() ? "" : "such ",
+                    repository->Url());
+  // After a promotion, the successor's backups are the latest.
+  std::set<uint64_t> ids;
+  for (const Catalog& c : catalogs) ids.insert(c.cluster_id);
+  const auto is_current = [&](const Catalog& c) { return !ids.contains(c.promotion.successor); };
+  if (choice.name.empty() && !choice.by_time && std::ranges::count_if(catalogs, is_current) == 1)
+    return std::move(*std::ranges::find_if(catalogs, is_current));
+  if (catalogs.size() == 1) return std::move(catalogs.front());
+  std::string choices;
+  for (const Catalog& c : catalogs)
+    choices += fmt::format("\n  {}, last backed up {}", c.cluster_id,
+                           c.complete.empty() ? "never" : TimeText(c.ByTime().back()->ts));
+  return FailedPrecondition("{} has backups of several clusters; choose one by its cluster id:{}",
+                            repository->Url(), choices);
+}
+
+}  // namespace tikv::client

@@ -1,0 +1,227 @@
+#include "backup/repository/catalog_store.h"
+
+#include <absl/strings/numbers.h>
+
+#include "lib/base/mutex.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CatalogSummary, retention, valid_until_ms, oldest_ts,
+                                   window_start_ts, base_ts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Promotion, successor, ts)
+
+namespace {
+
+// No backup's name begins with a dot.
+std::string LatestPath(uint64_t cluster_id, const std::string& kind) {
+  return fmt::format("{}/.latest-{}.json", cluster_id, kind);
+}
+std::string SummaryPath(uint64_t cluster_id) { return fmt::format("{}/.summary.json", cluster_id); }
+std::string PromotionPath(uint64_t cluster_id) {
+  return fmt::format("{}/.promoted.json", cluster_id);
+}
+std::string MarksPath(uint64_t cluster_id) { return fmt::format("{}/.damaged", cluster_id); }
+std::string MarkPath(const Manifest& backup) {
+  return fmt::format("{}/{}-{}", MarksPath(backup.cluster_id), backup.ts, backup.name);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<uint64_t>> CatalogStore::Clusters() {
+  ASSIGN_OR_RETURN(const auto entries, store_.List(""));
+  std::vector<uint64_t> ids;
+  for (const objstore::Entry& entry : entries) {
+    if (uint64_t id = 0; entry.is_folder && absl::SimpleAtoi(entry.name, &id)) ids.push_back(id);
+  }
+  std::ranges::sort(ids);
+  return ids;
+}
+
+absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
+  constexpr size_t kReaders = 16;
+  Catalog catalog{.cluster_id = cluster_id};
+  // First, so that the backup at which the log begins is there too.
+  ASSIGN_OR_RETURN(catalog.log, LoadLog(cluster_id, 0));
+  ASSIGN_OR_RETURN(catalog.promotion, ReadPromotion(cluster_id));
+  ASSIGN_OR_RETURN(const auto entries, store_.List(std::to_string(cluster_id)));
+  std::set<std::string> names;
+  for (const objstore::Entry& entry : entries) {
+    if (entry.is_folder && !entry.name.starts_with('.')) names.insert(entry.name);
+  }
+  for (const char* kind : {kTxnPart, kRawPart}) {
+    ASSIGN_OR_RETURN(const std::vector<BackupId> ids, Announced(cluster_id, kind));
+    catalog.announced.insert(catalog.announced.end(), ids.begin(), ids.end());
+  }
+  for (const BackupId& id : catalog.announced) names.insert(id.name);  // The listing may be stale.
+  ASSIGN_OR_RETURN(catalog.marked, Marked(cluster_id));
+  const std::vector<std::string> list(names.begin(), names.end());
+  Mutex mutex;
+  RETURN_IF_ERROR(threads_.ParallelFor(list.size(), kReaders, [&](size_t i) -> absl::Status {
+    ASSIGN_OR_RETURN(Catalog one, Load(cluster_id, list[i]));
+    const MutexLock lock(&mutex);
+    catalog.complete.merge(one.complete);
+    catalog.unfinished.merge(one.unfinished);
+    catalog.damaged.merge(one.damaged);
+    return absl::OkStatus();
+  }));
+  return catalog;
+}
+
+// The backup may begin and be committed meanwhile, so the manifest is looked for before and after
+// the other file.
+absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id, const std::string& name) {
+  Catalog catalog{.cluster_id = cluster_id};
+  const std::string folder = fmt::format("{}/{}", cluster_id, name);
+  for (const bool complete : {true, false, true}) {
+    const auto text =
+        store_.Get(folder + (complete ? kManifestFile : kUnfinishedFile), kMaxManifestBytes);
+    if (absl::IsNotFound(text.status())) continue;
+    // One that is archived, say, must not keep the others from being used.
+    if (!absl::IsFailedPrecondition(text.status()) && !absl::IsPermissionDenied(text.status()))
+      RETURN_IF_ERROR(text.status());
+    absl::StatusOr<Manifest> backup = text.ok() ? Manifest::Decode(*text) : text.status();
+    if (backup.ok() && backup->Folder() != folder)
+      backup = DataLoss("it was moved here from {}", backup->Folder());
+    if (backup.ok()) {
+      (complete ? catalog.complete : catalog.unfinished)[name] = *std::move(backup);
+    } else {
+      catalog.damaged[name] = backup.status();
+    }
+    return catalog;
+  }
+  // Without a backupmeta, it is only what a store wrote after the backup was removed.
+  for (const char* part : {kTxnPart, kRawPart}) {
+    ASSIGN_OR_RETURN(const auto entries, store_.List(folder + "/" + part));
+    if (std::ranges::count(entries, kMetaFile, &objstore::Entry::name) > 0)
+      catalog.damaged[name] = DataLoss("its manifest is missing");
+  }
+  return catalog;
+}
+
+absl::StatusOr<Manifest> CatalogStore::Read(uint64_t cluster_id, const BackupId& id) {
+  ASSIGN_OR_RETURN(const Catalog one, Load(cluster_id, id.name));
+  if (const Manifest* found = one.Find(id.name); found != nullptr && found->ts == id.ts)
+    return *found;
+  return DataLoss("backup {} is missing or damaged", id.name);
+}
+
+absl::StatusOr<std::vector<BackupId>> CatalogStore::Announced(uint64_t cluster_id,
+                                                              const std::string& kind) {
+  const auto text = store_.Get(LatestPath(cluster_id, kind), kMaxManifestBytes);
+  if (!absl::IsNotFound(text.status()) && !absl::IsFailedPrecondition(text.status()))
+    RETURN_IF_ERROR(text.status());
+  std::vector<BackupId> ids;
+  if (text.ok()) DecodeJson(*text, &ids);
+  std::erase_if(ids, [](const BackupId& id) { return !CheckBackupName(id.name).ok(); });
+  return ids;
+}
+
+absl::StatusOr<std::map<std::string, Manifest>> CatalogStore::Latest(uint64_t cluster_id) {
+  std::map<std::string, Manifest> latest;
+  for (const char* kind : {kTxnPart, kRawPart}) {
+    ASSIGN_OR_RETURN(const std::vector<BackupId> ids, Announced(cluster_id, kind));
+    for (const BackupId& id : ids) {
+      absl::StatusOr<Manifest> backup = Read(cluster_id, id);
+      if (absl::IsDataLoss(backup.status())) continue;
+      ASSIGN_OR_RETURN(latest[kind], std::move(backup));
+      break;
+    }
+  }
+  if (!latest.empty()) return latest;
+  ASSIGN_OR_RETURN(const Catalog catalog, Load(cluster_id));
+  for (const Manifest* backup : catalog.ByTime()) latest[backup->Kind()] = *backup;
+  return latest;
+}
+
+absl::Status CatalogStore::Announce(const Manifest& backup, const BackupId& previous) {
+  return store_.Put(LatestPath(backup.cluster_id, backup.Kind()),
+                    JsonText(std::vector{backup.Id(), previous}));
+}
+
+absl::StatusOr<std::vector<BackupId>> CatalogStore::Marked(uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const auto entries, store_.List(MarksPath(cluster_id)));
+  std::vector<BackupId> ids;
+  for (const objstore::Entry& entry : entries) {
+    const size_t dash = entry.name.find('-');
+    if (uint64_t ts = 0; absl::SimpleAtoi(entry.name.substr(0, dash), &ts))
+      ids.push_back({entry.name.substr(dash + 1), ts});
+  }
+  return ids;
+}
+
+absl::Status CatalogStore::Mark(const Manifest& backup, const absl::Status& why) {
+  DropSummary(backup.cluster_id);
+  return store_.Put(MarkPath(backup), fmt::format("{}\n", Message(why)));
+}
+
+absl::Status CatalogStore::Unmark(const Manifest& backup) {
+  DropSummary(backup.cluster_id);
+  return store_.Remove(MarkPath(backup));
+}
+
+absl::StatusOr<std::vector<PieceId>> CatalogStore::ListPieces(uint64_t cluster_id, uint64_t ts) {
+  const std::string folder = fmt::format("{}/{}", cluster_id, kLogFolder);
+  ASSIGN_OR_RETURN(const auto hours, store_.List(folder));
+  std::vector<PieceId> pieces;
+  for (const objstore::Entry& entry : hours) {
+    uint64_t hour = 0;
+    if (!absl::SimpleAtoi(entry.name, &hour) || hour < PieceId::HourOf(ts)) continue;
+    ASSIGN_OR_RETURN(const auto files, store_.List(folder + "/" + entry.name));
+    for (const objstore::Entry& file : files) {
+      const std::optional<PieceId> id = PieceId::Parse(file.name);
+      if (id && PieceId::HourOf(id->to_ts) == hour) pieces.push_back(*id);
+    }
+  }
+  return pieces;
+}
+
+absl::StatusOr<LogIndex> CatalogStore::LoadLog(uint64_t cluster_id, uint64_t ts) {
+  ASSIGN_OR_RETURN(std::vector<PieceId> pieces, ListPieces(cluster_id, ts));
+  if (pieces.empty()) return LogIndex();
+  // A listing can miss both the inputs and the result of a merge.  The next one has the result.
+  if (LogIndex(pieces).Windows().size() > 1) {
+    ASSIGN_OR_RETURN(const std::vector<PieceId> more, ListPieces(cluster_id, ts));
+    pieces.insert(pieces.end(), more.begin(), more.end());
+  }
+  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
+  return LogIndex(std::move(pieces), promotion.ts);
+}
+
+absl::StatusOr<Promotion> CatalogStore::ReadPromotion(uint64_t cluster_id) {
+  const auto text = store_.Get(PromotionPath(cluster_id), kMaxManifestBytes);
+  Promotion promotion;
+  if (absl::IsNotFound(text.status())) return promotion;
+  RETURN_IF_ERROR(text.status());
+  if (DecodeJson(*text, &promotion)) return promotion;
+  return DataLoss("{} is damaged; remove it if that cluster is gone", PromotionPath(cluster_id));
+}
+
+absl::Status CatalogStore::WritePromotion(uint64_t cluster_id, const Promotion& promotion) {
+  return store_.Put(PromotionPath(cluster_id), JsonText(promotion));
+}
+
+absl::Status CatalogStore::CheckNotPromoted(uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
+  if (promotion.successor == 0) return absl::OkStatus();
+  return Aborted(
+      "this cluster's backups here end at {}, when its standby, cluster {}, was promoted: keep "
+      "clients away, and use another URL to save its later commits",
+      TimeText(promotion.ts), promotion.successor);
+}
+
+CatalogSummary CatalogStore::ReadSummary(uint64_t cluster_id) {
+  CatalogSummary summary;
+  DecodeJson(store_.Get(SummaryPath(cluster_id), kMaxManifestBytes).value_or(""), &summary);
+  return summary;
+}
+
+void CatalogStore::WriteSummary(uint64_t cluster_id, const CatalogSummary& summary) {
+  store_.Put(SummaryPath(cluster_id), JsonText(summary)).IgnoreError();
+}
+
+void CatalogStore::DropSummary(uint64_t cluster_id) {
+  store_.Remove(SummaryPath(cluster_id)).IgnoreError();
+}
+
+}  // namespace tikv::client

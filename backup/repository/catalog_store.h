@@ -1,0 +1,72 @@
+// CatalogStore: which backups there are at one location.  README.md describes the files.
+#pragma once
+
+#include <optional>
+
+#include "backup/repository/catalog.h"
+#include "lib/env/threads.h"
+#include "lib/objstore/object_store.h"
+
+namespace tikv::client {
+
+inline constexpr char kManifestFile[] = "/manifest.json", kUnfinishedFile[] = "/unfinished.json";
+inline constexpr char kMetaFile[] = "backupmeta";
+inline constexpr char kLogFolder[] = ".log";
+inline constexpr size_t kMaxManifestBytes = 64 << 20;
+
+// What the last run that loaded a whole catalog has found, so that increments need not.
+struct CatalogSummary {
+  std::string retention;       // That it applied, in words.
+  int64_t valid_until_ms = 0;  // Then, a backup may have expired.
+  uint64_t oldest_ts = 0;
+  uint64_t window_start_ts = 0;  // Of the window that
+  uint64_t base_ts = 0;          // this full backup's chain ends.
+};
+
+// Only Load(cluster_id) takes more requests when there are more backups.  Calls block. Thread-safe.
+class CatalogStore {
+ public:
+  // Both must outlive it.
+  CatalogStore(objstore::ObjectStore* store, Threads* threads)
+      : store_(*store), threads_(*threads) {}
+
+  absl::StatusOr<std::vector<uint64_t>> Clusters();
+  absl::StatusOr<Catalog> Load(uint64_t cluster_id);
+  // With that backup alone, if there is one.
+  absl::StatusOr<Catalog> Load(uint64_t cluster_id, const std::string& name);
+  // DataLoss unless it is complete.
+  absl::StatusOr<Manifest> Read(uint64_t cluster_id, const BackupId& id);
+
+  // The complete backup of each Manifest::Kind that was announced last.  If that is unknown or
+  // gone, this falls back on the whole catalog.
+  absl::StatusOr<std::map<std::string, Manifest>> Latest(uint64_t cluster_id);
+  // Call it before the commit, until which `previous` stays the latest.
+  absl::Status Announce(const Manifest& backup, const BackupId& previous);
+
+  // Backups whose files have failed a check.
+  absl::StatusOr<std::vector<BackupId>> Marked(uint64_t cluster_id);
+  absl::Status Mark(const Manifest& backup, const absl::Status& why);
+  absl::Status Unmark(const Manifest& backup);
+
+  // At least the pieces that end at `ts` or later, up to a promotion.
+  absl::StatusOr<LogIndex> LoadLog(uint64_t cluster_id, uint64_t ts);
+  absl::StatusOr<Promotion> ReadPromotion(uint64_t cluster_id);
+  absl::Status WritePromotion(uint64_t cluster_id, const Promotion& promotion);
+  // Aborted if a standby has taken the cluster's place.
+  absl::Status CheckNotPromoted(uint64_t cluster_id);
+
+  // The summary is a cache, so errors are ignored.
+  CatalogSummary ReadSummary(uint64_t cluster_id);
+  void WriteSummary(uint64_t cluster_id, const CatalogSummary& summary);
+  void DropSummary(uint64_t cluster_id);
+
+ private:
+  absl::StatusOr<std::vector<PieceId>> ListPieces(uint64_t cluster_id, uint64_t ts);
+  // Newest first.
+  absl::StatusOr<std::vector<BackupId>> Announced(uint64_t cluster_id, const std::string& kind);
+
+  objstore::ObjectStore& store_;
+  Threads& threads_;
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,96 @@
+#include "backup/repository/prune.h"
+
+#include <algorithm>
+
+#include "backup/repository/log_store.h"
+#include "client/txn/context.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+bool IsRetired(uint64_t last_ts, WallTime now) {
+  return std::cmp_less_equal(PhysicalMs(last_ts), (now - std::chrono::days(7)).millis());
+}
+
+// A copy may be restored while the original lives on, and must not prune the original's backups.
+absl::Status PrunePredecessor(uint64_t cluster_id, Repository* repository,
+                              const Retention& retention, WallTime now, Progress* progress) {
+  ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(cluster_id));
+  if (catalog.complete.empty() || !IsRetired(catalog.ByTime().back()->ts, now))
+    return absl::OkStatus();
+  return Prune(repository, &catalog, retention, now, false, progress).status();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* catalog,
+                                               const Retention& retention, WallTime now,
+                                               bool dry_run, Progress* progress) {
+  const auto is_intact = [&](const Manifest& backup) {
+    const absl::Status present = catalog->IsMarked(backup) ? DataLoss("it is marked as damaged")
+                                                           : repository->CheckPresent(backup);
+    if (!present.ok())
+      progress->Note(
+          fmt::format("backup {} does not count as good: {}", backup.name, Message(present)));
+    return present.ok();
+  };
+  std::vector<std::string> names;
+  for (const Manifest* backup : catalog->Expired(retention, now, is_intact)) {
+    const std::string& name = names.emplace_back(backup->name);
+    if (!dry_run)
+      RETURN_IF_ERROR(Annotate(repository->Remove(*backup), "cannot remove backup " + name));
+    catalog->complete.erase(name);
+  }
+  // Until then, the log's writer knows better how far a standby may be behind.
+  const Manifest* latest = catalog->LatestWith(kTxnPart, UINT64_MAX);
+  if (!dry_run && latest != nullptr && IsRetired(catalog->log.End(), now))
+    RETURN_IF_ERROR(
+        LogStore(repository, catalog->cluster_id).RemoveUntil(catalog->log, latest->ts));
+  return names;
+}
+
+absl::Status PruneLog(Repository* repository, uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const Catalog left, repository->catalog().Load(cluster_id));
+  if (!left.complete.empty() || !left.damaged.empty()) return absl::OkStatus();
+  return repository->objects().RemoveFolder(fmt::format("{}/{}", cluster_id, kLogFolder));
+}
+
+absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* repository,
+                                          const std::optional<Retention>& retention, WallTime now,
+                                          Progress* progress) {
+  CatalogStore& store = repository->catalog();
+  const std::string rule = retention ? fmt::format("last {}, for {} ns", retention->keep_last,
+                                                   retention->keep_for.count())
+                                     : "";
+  const uint64_t base_ts = backup.incremental() ? backup.base.ts : backup.ts;
+  CatalogSummary summary = store.ReadSummary(backup.cluster_id);
+  // Each "increment" of raw data is a full backup, and a window by itself.
+  if (backup.Kind() == kRawPart || !backup.exact) summary.window_start_ts = backup.ts;
+  if ((summary.base_ts == base_ts || backup.Kind() == kRawPart) && summary.retention == rule &&
+      now.millis() < summary.valid_until_ms)
+    return summary;
+
+  ASSIGN_OR_RETURN(Catalog catalog, store.Load(backup.cluster_id));
+  summary = {rule, INT64_MAX, backup.ts, backup.ts, base_ts};
+  if (retention) {
+    absl::Status pruned = Prune(repository, &catalog, *retention, now, false, progress).status();
+    if (pruned.ok() && backup.restored_from != 0)
+      pruned = PrunePredecessor(backup.restored_from, repository, *retention, now, progress);
+    if (!pruned.ok())
+      progress->Warn(
+          fmt::format("the backup is complete, but pruning failed: {}", Message(pruned)));
+    // A backup may outlast `keep_for` by a thirtieth.
+    if (retention->keep_for > Duration::zero())
+      summary.valid_until_ms = (now + retention->keep_for / 30).millis();
+    if (!pruned.ok()) summary.valid_until_ms = 0;
+  }
+  if (const std::vector<Window> windows = catalog.Windows(); !windows.empty()) {
+    summary.window_start_ts = windows.back().from_ts;
+    summary.oldest_ts = catalog.ByTime().front()->ts;
+  }
+  store.WriteSummary(backup.cluster_id, summary);
+  return summary;
+}
+
+}  // namespace tikv::client

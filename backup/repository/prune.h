@@ -1,0 +1,22 @@
+// Removing backups that a retention rule no longer keeps.  Calls block.
+#pragma once
+
+#include "backup/repository/repository.h"
+
+namespace tikv::client {
+
+// Returns the names, and takes them out of the catalog.
+absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* catalog,
+                                               const Retention& retention, WallTime now,
+                                               bool dry_run, Progress* progress);
+
+// Prunes after `backup` was made, and tells what is left.  Loads the catalog only if something may
+// have expired.  A failure to remove is only a warning.
+absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* repository,
+                                          const std::optional<Retention>& retention, WallTime now,
+                                          Progress* progress);
+
+// Removes the cluster's log if no backup is left that it could continue.
+absl::Status PruneLog(Repository* repository, uint64_t cluster_id);
+
+}  // namespace tikv::client

@@ -1,0 +1,97 @@
+#include "backup/settings/recorded_settings.h"
+
+#include "backup/settings/access_restorer.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+using Json = nlohmann::json;
+
+// The last settings that were recorded before a point, and the first after it, if any are at hand.
+struct SettingsAround {
+  Json before;
+  Json after;
+};
+
+absl::StatusOr<SettingsAround> ReadSettingsAround(Repository* repository, const RestorePoint& point,
+                                                  const LogPiece& log) {
+  ASSIGN_OR_RETURN(const BackupDetails last, repository->ReadDetails(*point.chain.back()));
+  SettingsAround around{last.settings, last.settings};
+  if (point.ts != point.chain.back()->ts) {
+    ASSIGN_OR_RETURN(const BackupDetails earlier,
+                     repository->ReadDetails(*point.chain[point.chain.size() - 2]));
+    // An item of either may be in use.  The earlier one wins, since a later change may be the
+    // mistake that the restore is to undo.
+    for (const auto& kind : earlier.settings.items())
+      around.before[kind.key()].update(kind.value());
+  }
+  for (const SettingsNote& note : log.settings) {
+    around.after = note.settings;
+    if (note.ts > log.to_ts) break;
+    around.before = note.settings;
+  }
+  return around;
+}
+
+}  // namespace
+
+absl::StatusOr<RecordedSettings> RecordedSettings::Read(Repository* repository,
+                                                        const RestoreSource& source,
+                                                        const LogPiece& log, AccessChoice choice) {
+  ASSIGN_OR_RETURN(SettingsAround around, ReadSettingsAround(repository, source.point, log));
+  RecordedSettings recorded{.keyspaces = KeyspacesAt(source.point, log), .settings = around.before};
+  if (recorded.settings.empty())
+    recorded.warning = "backups of 0.1.0 have no resource groups or rules";
+  if (source.raw != nullptr && source.raw->ts > source.TxnTime()) {
+    ASSIGN_OR_RETURN(const BackupDetails raw, repository->ReadDetails(*source.raw));
+    around.after = raw.settings;
+    recorded.keyspaces = MergeKeyspaces(recorded.keyspaces, source.raw->keyspaces);
+  }
+  if (choice == AccessChoice::kSkip) return recorded;
+  const AccessBetween access = AccessBetween::Of(AccessRecord::OfSettings(around.before),
+                                                 AccessRecord::OfSettings(around.after));
+  recorded.access = access.record;
+  if (choice == AccessChoice::kRegrant) {
+    for (const auto& [name, grant] : access.outdated) recorded.access.grants[name] = grant;
+  } else if (!access.outdated.empty()) {
+    recorded.warning =
+        "these grants were revoked or changed around that time, and get their earlier form only "
+        "with --regrant: " +
+        GrantNames(access.outdated);
+  }
+  return recorded;
+}
+
+RecordedSettings RecordedSettings::Of(const SettingsNote& note) {
+  return {.keyspaces = note.keyspaces,
+          .settings = note.settings,
+          .access = AccessRecord::OfSettings(note.settings)};
+}
+
+absl::Status RecordedSettings::Fill(ClusterLink* cluster, Progress* progress) const {
+  progress->Warn(warning);
+  progress->Warn(PendingDeletionsWarning(keyspaces));
+  RETURN_IF_ERROR(RestoreKeyspaces(cluster, keyspaces, progress));
+  RETURN_IF_ERROR(AccessRestorer(cluster, progress).Add(access));
+  return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
+}
+
+absl::Status RecordedSettings::AddTo(ClusterLink* cluster, Progress* progress) const {
+  AccessRestorer restorer(cluster, progress);
+  RETURN_IF_ERROR(restorer.Check(access));
+  progress->Warn(warning);
+  ASSIGN_OR_RETURN(const Json present, AddMissingKeyspaces(cluster, keyspaces, progress));
+  RETURN_IF_ERROR(restorer.Add(access));
+  return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, present), progress);
+}
+
+absl::Status RecordedSettings::Follow(ClusterLink* cluster, RestoreState* state,
+                                      Progress* progress) const {
+  RETURN_IF_ERROR(FollowKeyspaces(cluster, keyspaces, progress));
+  state->pending_deletions = PendingDeletionsWarning(keyspaces);
+  if (!state->without_access) RETURN_IF_ERROR(AccessRestorer(cluster, progress).Follow(access));
+  return MirrorSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
+}
+
+}  // namespace tikv::client

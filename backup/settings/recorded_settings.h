@@ -1,0 +1,39 @@
+// All that a restore brings besides the data: keyspaces, grants, resource groups and rules.  Calls
+// block.
+#pragma once
+
+#include "backup/cluster/restore_claim.h"
+#include "backup/repository/repository.h"
+#include "backup/settings/access_plan.h"
+#include "backup/settings/settings.h"
+
+namespace tikv::client {
+
+// What a restore does with the mode and the grants.
+enum class AccessChoice {
+  kRestore,  // Without grants that may have been revoked since.
+  kRegrant,  // With those too.
+  kSkip,
+};
+
+// Those of a restore's point in time.  A plain value.
+struct RecordedSettings {
+  // `log`: as for RestorePlan.
+  static absl::StatusOr<RecordedSettings> Read(Repository* repository, const RestoreSource& source,
+                                               const LogPiece& log, AccessChoice choice);
+  static RecordedSettings Of(const SettingsNote& note);
+
+  // For a cluster behind a fence.
+  absl::Status Fill(ClusterLink* cluster, Progress* progress) const;
+  // For a cluster that serves.  Its keyspaces stay as they are.
+  absl::Status AddTo(ClusterLink* cluster, Progress* progress) const;
+  // For a standby, again and again.  Updates `state`, but does not save it.
+  absl::Status Follow(ClusterLink* cluster, RestoreState* state, Progress* progress) const;
+
+  nlohmann::json keyspaces;
+  nlohmann::json settings;
+  AccessRecord access;
+  std::string warning;  // Of what is missing from them.
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,297 @@
+#include "backup/snapshot/create.h"
+
+#include <algorithm>
+
+#include "backup/cluster/history.h"
+#include "backup/cluster/source_checks.h"
+#include "backup/settings/settings.h"
+#include "backup/snapshot/backup_writer.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+using Kind = BackupOptions::Kind;
+
+std::string TimeName(uint64_t ts) {
+  std::string name = TimeText(ts);
+  std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
+  return name;
+}
+
+// Files that are damaged or archived end a chain.  Other errors may pass.
+absl::Status AsEndOfChain(const absl::Status& status) {
+  const bool lasting = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
+  return lasting ? absl::OutOfRangeError(status.message()) : status;
+}
+
+// Decides what to write, and commits it.  Throughout, OutOfRange says why a backup cannot be
+// resumed or continued.
+class BackupRun {
+ public:
+  BackupRun(ClusterLink* cluster, Repository* repository, const BackupOptions* options,
+            Progress* progress)
+      : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
+
+  absl::StatusOr<Manifest> Run() {
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
+    const std::string& name = options_.name;
+    if (name.empty()) return Start();
+    RETURN_IF_ERROR(CheckBackupName(name));
+    ASSIGN_OR_RETURN(const Catalog named, catalog_.Load(cluster_.id(), name));
+    if (const Manifest* done = named.Find(name)) {
+      if (!options_.once)
+        return AlreadyExists("backup {} exists already: another run has completed it as of {}",
+                             name, TimeText(done->ts));
+      progress_.Note(fmt::format("backup {} exists already", name));
+      return *done;
+    }
+    if (named.damaged.contains(name))
+      return AlreadyExists("cannot use the name of backup {}: {}", name,
+                           Message(named.damaged.at(name)));
+    if (!named.unfinished.contains(name)) return Start();
+    absl::StatusOr<Manifest> backup = Resume(named.unfinished.at(name));
+    if (!absl::IsOutOfRange(backup.status())) return backup;
+    progress_.Note(fmt::format("starting over: {}", Message(backup.status())));
+    return Start();
+  }
+
+ private:
+  absl::StatusOr<Manifest> Resume(const Manifest& backup) {
+    RETURN_IF_ERROR(repository_.CheckKey(backup));
+    if (backup.only != options_.only) return OutOfRange("--only has changed");
+    std::optional<Manifest> parent;
+    if (backup.incremental()) {
+      if (options_.kind == Kind::kFull || options_.kind == Kind::kNewChain)
+        return OutOfRange("the unfinished backup is an increment");
+      ASSIGN_OR_RETURN(parent, ReadAncestor(backup.ParentId()));
+    }
+    RETURN_IF_ERROR(repository_.Claim(backup));
+    progress_.Note(fmt::format("resuming backup {}, as of {}", backup.name, TimeText(backup.ts)));
+    return Finish(backup, parent ? &*parent : nullptr);
+  }
+
+  absl::StatusOr<Manifest> Start() {
+    ASSIGN_OR_RETURN(latest_, catalog_.Latest(cluster_.id()));
+    RETURN_IF_ERROR(PrepareToFollow());
+    ASSIGN_OR_RETURN(Manifest full, Describe());
+    if (options_.kind == Kind::kFull || latest_.empty()) return Write(full, nullptr);
+    full.requested = options_.kind == Kind::kNewChain;
+    absl::StatusOr<Manifest> increment = WriteIncrement(full);
+    if (increment.ok() && increment->name != full.name) return WriteAfter(*increment, full);
+    if (!absl::IsOutOfRange(increment.status())) return increment;
+    const std::string_view why = Message(increment.status());
+    if (options_.kind == Kind::kMigration)
+      return FailedPrecondition("the migration must start over with an empty cluster: {}", why);
+    progress_.Note(fmt::format("making a full backup: {}", why));
+    ASSIGN_OR_RETURN(Manifest substitute, Describe());
+    substitute.requested = full.requested;
+    return Write(substitute, nullptr);
+  }
+
+  absl::Status PrepareToFollow() {
+    if (latest_.empty()) return absl::OkStatus();
+    const Manifest& last = std::ranges::max_element(latest_, {}, [](const auto& of_kind) {
+                             return of_kind.second.ts;
+                           })->second;
+    if (!last.key_check.empty() && repository_.KeyCheck().empty() && !options_.allow_plain) {
+      return FailedPrecondition(
+          "backup {} is encrypted: pass --encryption-key-file, or --allow-plain to go on without "
+          "encryption",
+          last.name);
+    }
+    if (!cluster_.has_extensions()) return absl::OkStatus();
+    // A PD that was put back from a copy may be behind, and the new backup must be the latest.
+    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(cluster_.id(), last.ts));
+    return cluster_.RaiseTimestamp(std::max(last.ts, log.End()));
+  }
+
+  absl::StatusOr<Manifest> Describe() {
+    Manifest backup{.cluster_id = cluster_.id(),
+                    .api_version = kvrpcpb::APIVersion_Name(cluster_.api()),
+                    .key_check = repository_.KeyCheck(),
+                    .only = options_.only};
+    RETURN_IF_ERROR(DescribeHistory(&cluster_, &backup));
+    ASSIGN_OR_RETURN(backup.ts, cluster_.Timestamp());
+    backup.name = options_.name.empty() ? TimeName(backup.ts) : options_.name;
+    ASSIGN_OR_RETURN(const std::vector<std::string> parts, Parts());
+    for (const std::string& part : parts) backup.parts[part];
+    ASSIGN_OR_RETURN(backup.keyspaces, ReadKeyspaces(&cluster_));
+    return backup;
+  }
+
+  // Finding out reads a region on each store, which may be more than an increment does.
+  absl::StatusOr<std::vector<std::string>> Parts() {
+    const bool continues_txn = options_.kind == Kind::kIncremental && options_.only.empty() &&
+                               cluster_.api() == kvrpcpb::V1 && !latest_.contains(kRawPart) &&
+                               latest_.contains(kTxnPart) && latest_.at(kTxnPart).Keys() > 0;
+    if (options_.kind == Kind::kMigration) return std::vector<std::string>{kTxnPart};
+    if (continues_txn) return PartsWithTransactions(&cluster_);
+    return ChooseParts(&cluster_, options_.only);
+  }
+
+  // If a full backup is to follow, the increment closes its chain under a name of its own.
+  absl::StatusOr<Manifest> WriteIncrement(Manifest full) {
+    if (full.Kind() != kTxnPart || !latest_.contains(kTxnPart))
+      return OutOfRange("raw data has no increments");
+    const Manifest& parent = latest_.at(kTxnPart);
+    if (!repository_.CheckKey(parent).ok())
+      return OutOfRange(
+          "the encryption key has changed; {} would have avoided a gap",
+          parent.key_check.empty() ? "--allow-plain" : "--previous-encryption-key-file");
+    RETURN_IF_ERROR(registry_.Check(parent));
+    Manifest increment = full;
+    increment.requested = true;
+    increment.parent = parent.name;
+    increment.parent_ts = parent.ts;
+    increment.base = parent.incremental() ? parent.base : parent.Id();
+    increment.exact = parent.exact && cluster_.has_extensions();
+    increment.key_check = parent.key_check;
+    ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
+    if (options_.kind != Kind::kNewChain && parent.key_check == full.key_check)
+      return Write(increment, &parent);
+    increment.name = TimeName(full.ts) + "-increment";
+    increment.parts.erase(kRawPart);
+    return Write(increment, &parent);
+  }
+
+  // Checks the files of both ends of the chain and of one backup between them, so that the cost
+  // does not grow with the chain.  Returns whose turn is next.
+  absl::StatusOr<BackupId> CheckAncestors(const Manifest& parent, const BackupId& base) {
+    ASSIGN_OR_RETURN(const std::vector<BackupId> marked, catalog_.Marked(cluster_.id()));
+    for (const BackupId& id : marked) {
+      if (id == base || (base.ts < id.ts && id.ts <= parent.ts))
+        return OutOfRange("backup {} is damaged", id.name);
+    }
+    RETURN_IF_ERROR(CheckAncestor(parent));
+    if (!parent.incremental() || base.name.empty()) return BackupId();
+    RETURN_IF_ERROR(ReadAncestor(base).status());
+    ASSIGN_OR_RETURN(
+        const Manifest checked,
+        ReadAncestor(parent.check_next.ts > base.ts ? parent.check_next : parent.ParentId()));
+    return checked.ParentId();
+  }
+
+  absl::StatusOr<Manifest> ReadAncestor(const BackupId& id) {
+    absl::StatusOr<Manifest> ancestor = catalog_.Read(cluster_.id(), id);
+    RETURN_IF_ERROR(ancestor.ok() ? CheckAncestor(*ancestor) : AsEndOfChain(ancestor.status()));
+    return ancestor;
+  }
+
+  absl::Status CheckAncestor(const Manifest& ancestor) {
+    const absl::Status present = repository_.CheckPresent(ancestor);
+    if (absl::IsDataLoss(present)) catalog_.Mark(ancestor, present).IgnoreError();
+    return AsEndOfChain(present);
+  }
+
+  // Both are of one timestamp, so this compares the old chain with the cluster at no cost.
+  absl::StatusOr<Manifest> WriteAfter(const Manifest& increment, const Manifest& full) {
+    ASSIGN_OR_RETURN(Manifest written, Write(full, nullptr));
+    if (!increment.exact) return written;
+    ASSIGN_OR_RETURN(const BackupDetails chain, repository_.ReadDetails(increment));
+    ASSIGN_OR_RETURN(BackupDetails source, repository_.ReadDetails(written));
+    source.changes.insert(source.changes.end(), chain.changes.begin(), chain.changes.end());
+    if (chain.checksums.Matches(source.checksums, source.ChangedAfter(full.ts))) return written;
+    progress_.Warn(fmt::format(
+        "the chain of backup {} adds up to {}, but the cluster has {}: do not rely on its "
+        "increments, "
+        "and run `tikv-ctl check`",
+        increment.base.name, chain.checksums.Total().Text(), source.checksums.Total().Text()));
+    RETURN_IF_ERROR(repository_.Remove(increment));
+    return written;
+  }
+
+  absl::StatusOr<Manifest> Write(const Manifest& backup, const Manifest* parent) {
+    RETURN_IF_ERROR(repository_.Claim(backup));
+    RETURN_IF_ERROR(
+        registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
+    RETURN_IF_ERROR(repository_.Begin(backup));
+    if (options_.name.empty())
+      progress_.Note(fmt::format(
+          "{} backup as of {}; if it is interrupted, resume it with --name {}",
+          backup.incremental() ? "incremental" : "full", TimeText(backup.ts), backup.name));
+    return Finish(backup, parent);
+  }
+
+  absl::StatusOr<Manifest> Finish(Manifest backup, const Manifest* parent) {
+    BackupWriter writer(&cluster_, &repository_, &options_, parent, &backup, &progress_);
+    absl::Status status = CheckHistory(backup, parent);
+    if (status.ok()) status = writer.Write();
+    if (status.ok()) status = Commit(backup, parent);
+    if (absl::IsAlreadyExists(status)) return status;  // The files and the hold are another run's.
+    // Nothing of it is worth resuming.
+    const bool hopeless = absl::IsOutOfRange(status) || absl::IsDataLoss(status) ||
+                          (absl::IsFailedPrecondition(status) && !writer.has_files());
+    if (hopeless) {
+      absl::Status claim = repository_.CheckClaim(backup);
+      if (absl::IsAlreadyExists(claim)) return claim;
+      if (claim.ok()) repository_.Remove(backup).IgnoreError();
+    }
+    // Increments that keep failing must not hold GC at their parent for ever.
+    if (status.ok() || hopeless || parent != nullptr) writer.ReleaseGc();
+    RETURN_IF_ERROR(status);
+    return backup;
+  }
+
+  absl::Status CheckHistory(const Manifest& backup, const Manifest* parent) {
+    RETURN_IF_ERROR(registry_.Check(backup));
+    return parent != nullptr ? CheckChangesKnown(&cluster_, *parent) : absl::OkStatus();
+  }
+
+  absl::Status Commit(const Manifest& backup, const Manifest* parent) {
+    RETURN_IF_ERROR(CheckHistory(backup, parent));
+    // Other runs may have removed the parent, or committed later backups.
+    if (parent != nullptr)
+      RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(cluster_.id(), parent->Id()).status()));
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(cluster_.id()));
+    const BackupId previous = latest[backup.Kind()].Id();
+    const bool leads =
+        backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain);
+    RETURN_IF_ERROR(repository_.CheckClaim(backup));
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
+    if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
+    if (parent == nullptr && backup.requested) catalog_.DropSummary(cluster_.id());
+    RETURN_IF_ERROR(repository_.Commit(backup));
+    if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
+    if (leads && options_.kind != Kind::kFull && backup.Kind() == kTxnPart)
+      HoldForNextIncrement(backup);
+    return absl::OkStatus();
+  }
+
+  void HoldForNextIncrement(const Manifest& backup) {
+    const absl::Status held =
+        cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
+    if (!held.ok())
+      progress_.Warn(fmt::format("cannot hold GC for the next increment: {}", Message(held)));
+  }
+
+  ClusterLink& cluster_;
+  Repository& repository_;
+  const BackupOptions& options_;
+  Progress& progress_;
+  CatalogStore& catalog_ = repository_.catalog();
+  BackupRegistry registry_{&cluster_, repository_.Id()};
+  std::map<std::string, Manifest> latest_;  // When this run began.
+};
+
+}  // namespace
+
+absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* repository,
+                                      const BackupOptions& options, Progress* progress) {
+  return BackupRun(cluster, repository, &options, progress).Run();
+}
+
+absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cluster,
+                                        Repository* repository, BackupOptions options,
+                                        Progress* progress) {
+  ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(cluster->id(), name));
+  const bool usable =
+      named.complete.empty() && named.damaged.empty() &&
+      (named.unfinished.empty() || repository->CheckKey(named.unfinished.at(name)).ok());
+  options.name = usable ? name : "";
+  return CreateBackup(cluster, repository, options, progress);
+}
+
+std::string ChainHolder(const Repository& repository) { return "backup-chain-" + repository.Id(); }
+
+}  // namespace tikv::client

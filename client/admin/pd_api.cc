@@ -1,0 +1,114 @@
+#include "client/admin/pd_api.h"
+
+#include <absl/strings/cord.h>
+
+#include <nlohmann/json.hpp>
+
+#include "lib/base/status.h"
+#include "lib/env/posix/threads.h"
+
+namespace tikv::client {
+namespace {
+
+constexpr char kHttpStatusPayload[] = "tikv/http-status";
+
+std::string DumpJson(const nlohmann::json& value, int indent) {
+  return value.dump(indent, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace
+
+// PD's errors are a JSON string, an object with "msg", or plain text.
+absl::Status RefusalOf(const http::Response& response) {
+  const nlohmann::json body = nlohmann::json::parse(response.body, nullptr, false);
+  const nlohmann::json& text = body.is_string() ? body : MemberOf(body, "msg");
+  std::string message = text.is_string() ? text.get<std::string>() : response.body.substr(0, 500);
+  while (message.ends_with('\n')) message.pop_back();
+  absl::Status refusal(response.status == 403 ? absl::StatusCode::kPermissionDenied
+                                              : absl::StatusCode::kFailedPrecondition,
+                       fmt::format("PD answered {}: {}", response.status, message));
+  refusal.SetPayload(kHttpStatusPayload, absl::Cord(std::to_string(response.status)));
+  return refusal;
+}
+
+bool PdAnswered(const absl::Status& status, int http_status) {
+  return status.GetPayload(kHttpStatusPayload) == absl::Cord(std::to_string(http_status));
+}
+
+PdApi::PdApi(http::Client* client, std::vector<std::string> members,
+             std::chrono::milliseconds limit)
+    : PdApi(std::bind_front(&http::Client::Fetch, client), &PosixThreads(), std::move(members),
+            limit) {}
+
+absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std::string& path,
+                                           const nlohmann::json& body) const {
+  std::string errors;
+  for (const std::string& url : urls) {
+    const auto response = fetch({.method = method,
+                                 .url = url + path,
+                                 .body = body.is_null() ? "" : DumpJson(body, -1),
+                                 .timeout = timeout});
+    if (!response.ok()) {
+      errors += fmt::format("; {}: {}", url, Message(response.status()));
+      continue;
+    }
+    nlohmann::json reply = nlohmann::json::parse(response->body, nullptr, false);
+    if (response->status == 200 && !reply.is_discarded()) return reply;
+    if (response->status == 200) return Internal("{}{} returned invalid JSON", url, path);
+    const absl::Status refusal = RefusalOf(*response);
+    if (response->status != 503) return refusal;
+    errors += fmt::format("; {}: {}", url, Message(refusal));  // This member knows no leader.
+  }
+  return Unavailable("no PD member answers{}", errors);
+}
+
+absl::StatusOr<nlohmann::json> PdApi::Read(const std::string& path) const {
+  return Call("GET", path, nullptr);
+}
+
+absl::StatusOr<std::string> PdApi::Change(const std::string& method, const std::string& path,
+                                          const nlohmann::json& body, bool as_json) const {
+  ASSIGN_OR_RETURN(const nlohmann::json reply, Call(method, path, body));
+  return as_json ? "{\"ok\":true}\n" : CellOf(reply) + "\n";
+}
+
+const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name) {
+  static const auto* const kNull = new nlohmann::json();
+  const auto it = object.find(name);
+  return it == object.end() ? *kNull : *it;
+}
+
+uint64_t NumberAt(const nlohmann::json& object, const char* name) {
+  const nlohmann::json& value = MemberOf(object, name);
+  return value.is_number_unsigned() ? value.get<uint64_t>() : 0;
+}
+
+std::string TextAt(const nlohmann::json& object, const char* name) {
+  const nlohmann::json& value = MemberOf(object, name);
+  return value.is_string() ? value.get<std::string>() : "";
+}
+
+std::string ListOf(const nlohmann::json& values) {
+  std::string text;
+  for (const nlohmann::json& value : values) text += (text.empty() ? "" : ", ") + CellOf(value);
+  return text;
+}
+
+std::string CellOf(const nlohmann::json& value) {
+  if (value.is_null()) return "-";
+  return value.is_string() ? Printable(value.get<std::string>()) : DumpJson(value, -1);
+}
+
+std::string Indented(const nlohmann::json& value) { return DumpJson(value, 2) + "\n"; }
+
+absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
+                                   absl::FunctionRef<absl::Status()> attempt) {
+  const MonotonicTime deadline = threads->clock().Now() + limit;
+  for (;;) {
+    absl::Status status = attempt();
+    if (!absl::IsUnavailable(status) || threads->clock().Now() >= deadline) return status;
+    threads->Sleep(std::chrono::milliseconds(500));
+  }
+}
+
+}  // namespace tikv::client
