@@ -57,6 +57,10 @@ struct WatchOptions {
   uint64_t memory_bytes = uint64_t{64} << 20;
   std::string spill_dir = "/tmp";
   uint64_t spill_bytes = uint64_t{16} << 30;  // The watch fails if those files need more.
+
+  // The WatchEvent::epoch that came with `from`.  Without it, a position from an old primary that
+  // has outlived its standby's promotion cannot be told from one of the new primary.
+  std::string epoch = {};
 };
 
 // One version of a key.
@@ -101,6 +105,7 @@ struct WatchEvent {
   std::string start = {};
   std::string end = {};  // Empty: the end of the key space.
   uint64_t begin_ts = 0;
+  std::string epoch = {};  // Of a kProgress: the history that the position belongs to.
 };
 
 // One watch, with connections and threads of its own.  Not thread-safe.  It stops reading from the
@@ -109,6 +114,7 @@ class Watcher {
  public:
   // Watches transactional keys.  Fails as TxnClient::Connect does, with InvalidArgument for bad
   // options or a `from` in the future, and with TxnError::kTooOld if GC cannot be held at `from`.
+  // FailedPrecondition if `from` is a position of another history.
   static absl::StatusOr<std::unique_ptr<Watcher>> Open(const TxnClientOptions& client,
                                                        const WatchOptions& options);
   // Watches the raw keys of [start, end) in the default column family.  They have no timestamps, so

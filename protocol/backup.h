@@ -4,32 +4,14 @@
 #include <cstdint>
 #include <string_view>
 
+#include "protocol/fence.h"
+
 namespace tikv::protocol {
 
 // A raw backup to the noop backend may name the column family "write" or "lock", to count a range's
 // records or locks.  Its range is in stored keys under API V1, and in plain keys of any kind under
 // V2.
 inline constexpr std::string_view kBackupPath = "/backup.Backup/backup";
-
-// ---- restore fences ----
-// A fence keeps clients out of a region until a restore is complete.  Its token is this bit plus a
-// timestamp from PD.  KvPrepareFlashbackToVersion sets it and KvFlashbackToVersion lifts it, with
-// the token as start_ts; of their other fields, only the context's region, peer and epoch count.
-//   - Both may be repeated, and lifting succeeds where there is no fence.
-//   - A higher token replaces or lifts a lower one.  A lower one gets FlashbackInProgress, as does
-//     any token during a real flashback.  A lifted fence leaves no trace, so a stalled restore can
-//     set its own again: after setting one, check that the restore has not been taken over.
-//   - Clients get FlashbackInProgress, with the token as flashback_start_ts.  Backups and the
-//     scanning and resolving of locks pass, so a lock from before the fence may still commit.
-//   - Each change of the fence raises the version in the region's epoch.
-//   - The region never merges.  The parts of a split inherit its fence.
-inline constexpr uint64_t kRestoreFenceBit = uint64_t{1} << 63;
-constexpr bool IsRestoreFence(uint64_t start_ts) { return start_ts >= kRestoreFenceBit; }
-
-// A standby's fence has this bit too.  It lets snapshot reads and GC pass up to the timestamp in
-// kStandbyPositionItem.  Other transactional commands of clients are aborted.
-inline constexpr uint64_t kStandbyFenceBits = kRestoreFenceBit | (uint64_t{1} << 62);
-constexpr bool IsStandbyFence(uint64_t start_ts) { return start_ts >= kStandbyFenceBits; }
 
 // ---- gRPC metadata ----
 // On an incremental backup: keep every version, not only the newest.  Each file of the write column
@@ -44,6 +26,9 @@ inline constexpr std::string_view kOtherFamilies = "other-families";
 // kFindLookalikes (key_kinds.h), a range in which all keys have their form may count as empty.
 inline constexpr std::string_view kSkipTxnValuesHeader = "tikv-skip-txn-values";
 inline constexpr std::string_view kFindLookalikes = "find-lookalikes";
+// On a raw backup: keys count if they have not expired by this Unix time, in decimal, whatever the
+// time is now.
+inline constexpr std::string_view kExpiryHorizonHeader = "tikv-expiry-horizon";
 // On a download: the file's SHA-256 in hex, to be checked before anything is staged.
 inline constexpr std::string_view kSha256Header = "tikv-sha256";
 // On a download of type Keyspace with a new_timestamp: of each key, keep only the newest write
@@ -67,17 +52,21 @@ inline constexpr std::string_view kRangeChangesPath = "/global/config/tikv-backu
 // only this item.
 inline constexpr std::string_view kUnversionedChangeItem = "unversioned-change";
 // The identity of the cluster's history.  Whatever rewinds or forks its data sets a value that was
-// never used before.
+// never used before (history_epoch.h).
 inline constexpr std::string_view kHistoryItem = "history";
 // The progress of the restore or migration into this cluster.
 inline constexpr std::string_view kRestoreItem = "restore";
 // While a continuous backup is set up: the timestamp, in decimal, up to which its log is in the
 // bucket.
 inline constexpr std::string_view kLogPositionItem = "log-position";
+// As of when the backups have what that log lacks: a JSON object for PD's status of the log.
+inline constexpr std::string_view kLogCoverageItem = "log-coverage";
 // Who writes that log.  The writer stops when this item changes or goes.
 inline constexpr std::string_view kLogWriterItem = "log-writer";
 // Its hold on GC (client/txn/gc_hold.h).
 inline constexpr char kLogGcHolder[] = "backup-log";
+// With the id of a location: the hold between two increments there.
+inline constexpr char kChainGcHolderPrefix[] = "backup-chain-";
 // While the cluster is a standby: the timestamp, in decimal, up to which it has all commits; 0
 // until the first backup is loaded.  PD's timestamps follow it in place of the clock, and stay
 // kStandbyReserveMs behind so that they do not overtake it while it stands still.

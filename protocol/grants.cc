@@ -9,6 +9,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/percent.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::protocol {
 namespace {
@@ -23,10 +24,6 @@ GrantedRange LiteralRange(const std::string& prefix) {
 
 GrantedRange EncodedRange(const std::string& prefix, const std::string& end, bool raw) {
   return {prefix, raw, EncodeMemcomparable(prefix), end.empty() ? "" : EncodeMemcomparable(end)};
-}
-
-std::string PrefixOfKeyspace(char mode, uint32_t id) {
-  return {mode, static_cast<char>(id >> 16), static_cast<char>(id >> 8), static_cast<char>(id)};
 }
 
 int ItemsOf(const Grant& grant) {
@@ -92,9 +89,9 @@ std::vector<GrantedRange> RangesOf(const Grant& grant) {
   }
   for (const std::string& prefix : grant.raw_prefixes()) ranges.push_back(LiteralRange(prefix));
   for (const uint32_t id : grant.keyspaces()) {
-    for (const char mode : {'r', 'x'}) {
-      ranges.push_back(
-          EncodedRange(PrefixOfKeyspace(mode, id), PrefixOfKeyspace(mode, id + 1), mode == 'r'));
+    for (const char mode : {kRawKeyMode, kTxnKeyMode}) {
+      ranges.push_back(EncodedRange(KeyspacePrefix(mode, id), KeyspacePrefix(mode, id + 1),
+                                    mode == kRawKeyMode));
     }
   }
   return ranges;

@@ -11,6 +11,7 @@
 #include "proto/metapb.pb.h"
 #include "protocol/backup.h"
 #include "protocol/grants.h"
+#include "protocol/history_epoch.h"
 #include "protocol/timestamp.h"
 
 namespace tikv::protocol {
@@ -59,7 +60,7 @@ std::map<std::string, std::string> NewHistoryRecords(uint64_t now_ms, uint64_t n
   const std::string path(kBackupConfigPath);
   const std::string value = fmt::format("recovery-{}-{:016x}", now_ms, nonce);
   // The tikv-ctl of 0.1.0 reads only the second.
-  return {{path + std::string(kHistoryItem), value},
+  return {{path + std::string(kHistoryItem), HistoryEpoch{value, now_ms << kLogicalBits}.Encode()},
           {path + std::string(kUnversionedChangeItem), value}};
 }
 

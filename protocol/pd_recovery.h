@@ -22,7 +22,7 @@ struct RecoveryInfo {
   uint64_t store_id = 0;
   uint64_t max_id = 0;             // Of any store, region or replica.
   uint64_t max_ts = 0;             // At least its clock, and all that it has stored or served.
-  uint64_t gc_safe_point = 0;      // 0 if it has not heard from PD since its start.
+  uint64_t gc_safe_point = 0;      // The lowest of any keyspace.
   std::set<uint64_t> peer_stores;  // Those that share regions with it.
   int cluster_format = 0;          // The highest that PD has told it; 0 if none.
   uint32_t max_keyspace_id = 0;    // Of its data.

@@ -36,15 +36,19 @@ ClusterLink ClusterLink::WithPatience(Duration patience) const {
   return copy;
 }
 
+absl::StatusOr<ClusterLink> ClusterLink::Refreshed() const {
+  ClusterLink copy = *this;
+  RETURN_IF_ERROR(copy.LearnVersions());
+  return copy;
+}
+
 absl::Status ClusterLink::LearnVersions() {
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, Stores());
   has_extensions_ = std::ranges::any_of(
       stores, [](const metapb::Store& store) { return store.git_hash().starts_with("format-"); });
   if (has_extensions_) {
     ASSIGN_OR_RETURN(const nlohmann::json format, ReadIfServed("/pd/api/v1/cluster/format"));
-    is_current_ = MemberOf(format, "usable") > kLegacyFormat;
-    patrols_locks_ = MemberOf(format, "usable") >= kLockCareFormat;
-    records_kinds_ = MemberOf(format, "usable") >= kKeyKindsFormat;
+    format_ = static_cast<int>(NumberAt(format, "usable"));
   }
   absl::Status failure = FailedPrecondition("the cluster has no stores");
   for (const metapb::Store& store : stores) {
@@ -70,7 +74,7 @@ absl::StatusOr<kvrpcpb::APIVersion> ClusterLink::AskApiVersion(const metapb::Sto
 
 absl::StatusOr<uint32_t> ClusterLink::KeyKinds() {
   uint32_t kinds = 0;
-  if (!separates_kinds()) return kinds;
+  if (!has_extensions_ || format_ < kKeyKindsFormat) return kinds;
   ASSIGN_OR_RETURN(const nlohmann::json recorded, ReadIfServed(protocol::kKeyKindsPath));
   for (const auto& [kind, name] : protocol::kKeyKindNames) {
     if (MemberOf(recorded, std::string(name).c_str()) == true) kinds |= kind;
@@ -244,7 +248,7 @@ absl::StatusOr<bool> ClusterLink::ResolveLock(const kvrpcpb::LockInfo& lock, uin
                    Resolve({lock}, {.whole_region = true, .observer = true}));
   // PD pushes a live transaction and tells the stores, which then tell it from others of that
   // start.
-  if (!as_writer.blocked || (has_extensions_ && patrols_locks_)) return false;
+  if (!as_writer.blocked || (has_extensions_ && format_ >= kLockCareFormat)) return false;
   ASSIGN_OR_RETURN(const Resolution as_reader,
                    Resolve({lock}, {.reader_ts = ts, .observer = true}));
   return !as_reader.invisible.empty();

@@ -11,9 +11,11 @@
 #include "backup/cluster/pd_items.h"
 #include "backup/port/cluster_port.h"
 #include "client/txn/lock_resolver.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
+#include "protocol/fence.h"
 #include "protocol/key_kinds.h"
 
 namespace tikv::client {
@@ -45,11 +47,17 @@ class ClusterLink {
   // False for upstream TiKV, which ignores protocol/backup.h.
   bool has_extensions() const { return has_extensions_; }
   // Whether all servers have fences and record range changes, which came with 0.2.0.
-  bool is_current() const { return has_extensions_ && is_current_; }
+  bool is_current() const { return has_extensions_ && format_ > kLegacyFormat; }
+  // Whether all servers have read-only fences and WriteVersions, which came with 0.3.0.
+  bool can_hand_over() const { return has_extensions_ && format_ >= protocol::kFenceKindFormat; }
   // Whether PD records the kinds of keys and the stores tell them apart: under API V1, since 0.3.0.
-  bool separates_kinds() const { return has_extensions_ && api_ == kvrpcpb::V1 && records_kinds_; }
-  // Bits of protocol::KeyKind; 0 unless it separates_kinds().
+  bool separates_kinds() const {
+    return has_extensions_ && api_ == kvrpcpb::V1 && format_ >= kKeyKindsFormat;
+  }
+  // Bits of protocol::KeyKind; 0 if PD records none.
   absl::StatusOr<uint32_t> KeyKinds();
+  // A copy with the versions as they are now, for a job that has outlasted an upgrade.
+  absl::StatusOr<ClusterLink> Refreshed() const;
   // From now on, treats the cluster as upstream TiKV.
   void AvoidExtensions() { has_extensions_ = false; }
   Duration patience() const { return patience_; }
@@ -115,11 +123,12 @@ class ClusterLink {
   // Ends the lock's transaction if it is abandoned.  True if it goes on, but can only commit after
   // `ts`.
   absl::StatusOr<bool> ResolveLock(const kvrpcpb::LockInfo& lock, uint64_t ts);
+  // REQUIRES: there is a lock.
+  absl::StatusOr<Resolution> Resolve(std::vector<kvrpcpb::LockInfo> locks, ResolveOptions options);
 
  private:
   absl::Status LearnVersions();
   std::shared_ptr<TxnContext> DriverFor(std::string_view key);
-  absl::StatusOr<Resolution> Resolve(std::vector<kvrpcpb::LockInfo> locks, ResolveOptions options);
   absl::Status CallPdService(const std::string& path, const google::protobuf::MessageLite& request,
                              google::protobuf::MessageLite* response);
   absl::StatusOr<kvrpcpb::APIVersion> AskApiVersion(const metapb::Store& store);
@@ -129,9 +138,7 @@ class ClusterLink {
   std::shared_ptr<TxnContext> driver_;  // Without a keyspace.
   kvrpcpb::APIVersion api_ = kvrpcpb::V1;
   bool has_extensions_ = false;
-  bool is_current_ = false;
-  bool patrols_locks_ = false;
-  bool records_kinds_ = false;
+  int format_ = 0;
   std::shared_ptr<std::atomic<bool>> lacks_global_barriers_ =
       std::make_shared<std::atomic<bool>>(false);
 };

@@ -3,15 +3,57 @@
 #include <algorithm>
 
 #include "backup/cluster/restore_claim.h"
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/encryption/crypto.h"
 #include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
 
+constexpr std::string_view kChangesFolder =
+    protocol::kRangeChangesPath.substr(protocol::kBackupConfigPath.size());
+
 std::string RecordName(uint64_t ts) { return fmt::format("{:020}", ts); }
 
 }  // namespace
+
+absl::StatusOr<protocol::HistoryEpoch> ReadEpoch(ClusterLink* cluster) {
+  ASSIGN_OR_RETURN(const std::string item, cluster->items().Read(protocol::kHistoryItem));
+  return protocol::HistoryEpoch::Decode(item, cluster->id());
+}
+
+protocol::HistoryEpoch NewEpoch(ClusterLink* cluster, std::string_view cause, uint64_t after_ts) {
+  // A standby's timestamps lag, and this machine's clock may be wrong; PD's clock is neither.
+  const nlohmann::json status = cluster->rest().Read("/pd/api/v1/backup/status").value_or(nullptr);
+  const nlohmann::json& standby = MemberOf(status, "standby");
+  const nlohmann::json& lag = MemberOf(standby, "lag_seconds");
+  const uint64_t now = lag.is_number()
+                           ? LeadingNumber(TextAt(standby, "timestamp")) +
+                                 (static_cast<uint64_t>(lag.get<double>() * 1000) << kLogicalBits)
+                           : cluster->Timestamp().value_or(0);
+  return {fmt::format("{}-{}", cause, Hex(encryption::SecureRandom(8))),
+          std::max(now, after_ts + 1)};
+}
+
+absl::StatusOr<Tenure> FindTenure(ClusterLink* cluster, Repository* repository) {
+  std::vector<uint64_t> folders = {cluster->id()};
+  if (cluster->has_extensions()) {
+    ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
+    if (claim.state().standby) folders.push_back(claim.state().source);
+  }
+  for (;; folders.pop_back()) {  // The cluster's own folder always has one.
+    ASSIGN_OR_RETURN(const Succession succession,
+                     repository->catalog().ReadSuccession(folders.back()));
+    const std::optional<uint64_t> generation =
+        succession.LastTenureOf(cluster->id(), folders.back());
+    if (!generation) continue;
+    Tenure tenure{folders.back(), *generation};
+    if (*generation > 0) tenure.start = succession.promotions[*generation - 1];
+    if (*generation < succession.promotions.size()) tenure.end = succession.promotions[*generation];
+    return tenure;
+  }
+}
 
 absl::Status DescribeHistory(ClusterLink* cluster, Manifest* backup) {
   if (!cluster->has_extensions()) return absl::OkStatus();
@@ -20,13 +62,13 @@ absl::Status DescribeHistory(ClusterLink* cluster, Manifest* backup) {
   ASSIGN_OR_RETURN(backup->unversioned_change,
                    cluster->items().Read(protocol::kUnversionedChangeItem));
   ASSIGN_OR_RETURN(RestoreClaim restore, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
-  if (restore.state().loading() && restore.state().standby)
+  if (restore.state().fenced() && restore.state().standby)
     return FailedPrecondition(
         "the cluster is a standby, and cannot be backed up until it is promoted");
-  if (restore.state().loading())
+  if (restore.state().fenced())
     return FailedPrecondition("the cluster is incomplete: the {} has not finished",
                               restore.state().job);
-  backup->restored_from = restore.state().source;
+  if (restore.state().source != backup->cluster_id) backup->restored_from = restore.state().source;
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, cluster->Stores());
   for (const metapb::Store& store : stores)
     backup->store_starts[std::to_string(store.id())] = store.start_timestamp();
@@ -57,7 +99,7 @@ void BackupRegistry::Remove(const BackupId& id) {
 absl::Status AddRangesBeingRestored(ClusterLink* cluster, RangeSet* ranges) {
   if (!cluster->has_extensions()) return absl::OkStatus();
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kPartial));
-  if (!claim.state().loading()) return absl::OkStatus();
+  if (!claim.state().fenced()) return absl::OkStatus();
   for (const auto& [part, destination] : claim.state().destinations) {
     for (const auto& [start, end] : destination.ranges()) ranges->Add({start, end});
   }
@@ -98,8 +140,7 @@ absl::StatusOr<std::vector<protocol::RangeChange>> RangeChangesAfter(ClusterLink
                                                                      uint64_t ts) {
   std::vector<protocol::RangeChange> changes;
   if (!cluster->has_extensions()) return changes;
-  ASSIGN_OR_RETURN(const auto items, cluster->items().ReadFolder(protocol::kRangeChangesPath.substr(
-                                         protocol::kBackupConfigPath.size())));
+  ASSIGN_OR_RETURN(const auto items, cluster->items().ReadFolder(kChangesFolder));
   for (const auto& [name, payload] : items) {
     auto change = protocol::RangeChange::Decode(payload);
     RETURN_IF_ERROR(Annotate(change.status(),
@@ -107,6 +148,18 @@ absl::StatusOr<std::vector<protocol::RangeChange>> RangeChangesAfter(ClusterLink
     if (change->end_ts > ts) changes.push_back(*std::move(change));
   }
   return changes;
+}
+
+absl::Status InheritChanges(ClusterLink* cluster, const std::vector<protocol::RangeChange>& changes,
+                            uint64_t ts) {
+  for (protocol::RangeChange change : changes) {
+    if (change.begin_ts > ts) continue;
+    change.end_ts = std::min(change.end_ts, ts);
+    const std::string record = change.Encode();
+    RETURN_IF_ERROR(cluster->items().Write(
+        std::string(kChangesFolder) + Hex(encryption::Sha256::Of(record).substr(0, 12)), record));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> QuorumRestartedSince(ClusterLink* cluster, const Manifest& backup) {

@@ -4,9 +4,23 @@
 
 #include "backup/cluster/cluster_link.h"
 #include "backup/repository/manifest.h"
+#include "backup/repository/repository.h"
 #include "protocol/range_change.h"
 
 namespace tikv::client {
+
+absl::StatusOr<protocol::HistoryEpoch> ReadEpoch(ClusterLink* cluster);
+// With a random id.  It begins now, but not before `after_ts` has passed.
+protocol::HistoryEpoch NewEpoch(ClusterLink* cluster, std::string_view cause, uint64_t after_ts);
+
+// The last time that a cluster was the primary at one location, which may have ended.
+struct Tenure {
+  uint64_t folder = 0;  // Manifest::cluster_id.
+  uint64_t generation = 0;
+  Promotion start = {};  // Unless the generation is the first.
+  std::optional<Promotion> end = {};
+};
+absl::StatusOr<Tenure> FindTenure(ClusterLink* cluster, Repository* repository);
 
 // Fills in the fields of a manifest that identify the history.  Call it before taking the
 // timestamp.
@@ -37,6 +51,10 @@ absl::Status CheckChangesKnown(ClusterLink* cluster, const Manifest& parent);
 absl::StatusOr<std::vector<protocol::RangeChange>> RangeChangesAfter(ClusterLink* cluster,
                                                                      uint64_t ts);
 
+// Records those of another cluster, as far as this one has its data: up to `ts`.  Increments and
+// watches can then go on from the other cluster's.
+absl::Status InheritChanges(ClusterLink* cluster, const std::vector<protocol::RangeChange>& changes,
+                            uint64_t ts);
 // The destination of a partial restore, if one is unfinished.
 absl::Status AddRangesBeingRestored(ClusterLink* cluster, RangeSet* ranges);
 

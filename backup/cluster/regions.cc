@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "proto/kvrpcpb_txn.pb.h"
 #include "protocol/backup.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::client {
 namespace {
@@ -23,19 +24,44 @@ absl::Status VisitInParallel(ClusterLink* cluster, const RangeSet::Range& range,
 }
 
 template <class Response, class Request>
-absl::Status CallLeader(ClusterLink* cluster, const RegionLeader& leader, const std::string& method,
-                        Request request, uint64_t token = 0) {
+absl::StatusOr<Response> AskLeader(ClusterLink* cluster, const RegionLeader& leader,
+                                   const std::string& method, Request request, uint64_t token = 0) {
   *request.mutable_context() = leader.Context();
   request.mutable_context()->set_cluster_id(cluster->id());
   if (cluster->api() == kvrpcpb::V2) request.mutable_context()->set_api_version(kvrpcpb::V2);
-  const auto response = cluster->CallStore<Response>(
+  auto response = cluster->CallStore<Response>(
       leader.address, "/tikvpb.Tikv/" + method, request,
       {.timeout = std::chrono::seconds(30), .metadata = FenceHeaders(token)});
   if (absl::IsPermissionDenied(response.status())) return response.status();
   if (!response.ok()) return absl::UnavailableError(response.status().message());
   if (response->has_region_error()) return StatusOf(response->region_error());
-  return response->error().empty() ? absl::OkStatus()
-                                   : absl::FailedPreconditionError(response->error());
+  return response;
+}
+
+template <class Response, class Request>
+absl::Status CallLeader(ClusterLink* cluster, const RegionLeader& leader, const std::string& method,
+                        Request request, uint64_t token = 0) {
+  ASSIGN_OR_RETURN(const Response response,
+                   AskLeader<Response>(cluster, leader, method, std::move(request), token));
+  return response.error().empty() ? absl::OkStatus()
+                                  : absl::FailedPreconditionError(response.error());
+}
+
+absl::StatusOr<std::vector<kvrpcpb::LockInfo>> FirstLocks(ClusterLink* cluster,
+                                                          const RegionLeader& leader) {
+  kvrpcpb::ScanLockRequest request;
+  request.set_max_version(UINT64_MAX);
+  request.set_limit(256);
+  ASSIGN_OR_RETURN(const auto found,
+                   AskLeader<kvrpcpb::ScanLockResponse>(cluster, leader, "KvScanLock", request));
+  if (found.has_error()) return FailedPrecondition("cannot list locks: {}", found.error().abort());
+  std::vector<kvrpcpb::LockInfo> locks;
+  for (const kvrpcpb::LockInfo& lock : found.locks()) {
+    kvrpcpb::KeyError met;
+    *met.mutable_locked() = lock;
+    AppendLocks(met, &locks);
+  }
+  return locks;
 }
 
 // OK if the region lies within the range.  Else it is split, and must be looked up again.
@@ -89,13 +115,14 @@ absl::Status StatusOf(const errorpb::Error& error) {
   return absl::UnavailableError(error.message());
 }
 
-absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token,
+absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence,
                       absl::FunctionRef<absl::Status()> check) {
   kvrpcpb::PrepareFlashbackToVersionRequest request;
-  request.set_start_ts(token);
+  request.set_start_ts(fence.token);
+  protocol::DeclareFence(&request, fence.kind);
   ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
   RangeSet::Range fenced = range;
-  if ((kinds & protocol::kTxnKeys) != 0)
+  if (cluster->separates_kinds() && (kinds & protocol::kTxnKeys) != 0)
     fenced = {DecodableBefore(range.start), DecodableAfter(range.end)};
   return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
     RETURN_IF_ERROR(SplitAtEnds(cluster, leader.region, fenced));
@@ -105,9 +132,10 @@ absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64
   });
 }
 
-absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token) {
+absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence) {
   kvrpcpb::FlashbackToVersionRequest request;
-  request.set_start_ts(token);
+  request.set_start_ts(fence.token);
+  protocol::DeclareFence(&request, fence.kind);
   return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
     const absl::Status lifted = CallLeader<kvrpcpb::FlashbackToVersionResponse>(
         cluster, leader, "KvFlashbackToVersion", request);
@@ -132,6 +160,32 @@ absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
         cluster, leader, "KvDeleteRange", over_keys(kvrpcpb::DeleteRangeRequest()), token);
   };
   return VisitInParallel(cluster, range, clear);
+}
+
+absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const RangeSet& ranges,
+                       uint64_t token) {
+  const RangeSet raw(RangeSet::Range{protocol::KeyspacePrefix(protocol::kRawKeyMode, 0), "s"});
+  RangeSet keys = ranges;
+  if (cluster->api() == kvrpcpb::V2 && part == kRawPart) keys = keys.Intersection(raw);
+  if (cluster->api() == kvrpcpb::V2 && part != kRawPart) keys.Remove({"r", "s"});
+  for (const auto& [start, end] : keys.ranges())
+    RETURN_IF_ERROR(ClearFenced(cluster, part, cluster->StoredRange(part, {start, end}), token));
+  return absl::OkStatus();
+}
+
+absl::Status EndAllTransactions(ClusterLink* cluster, absl::FunctionRef<absl::Status()> check) {
+  return VisitInParallel(
+      cluster, {}, [&](const RegionLeader& leader, const RangeSet::Range&) -> absl::Status {
+        for (;;) {
+          ASSIGN_OR_RETURN(auto locks, FirstLocks(cluster, leader));
+          if (locks.empty()) return absl::OkStatus();
+          RETURN_IF_ERROR(
+              check());  // Or they might be of transactions that began after the fence was lifted.
+          RETURN_IF_ERROR(
+              cluster->Resolve(std::move(locks), {.whole_region = true, .ignore_ttl = true})
+                  .status());
+        }
+      });
 }
 
 }  // namespace tikv::client

@@ -13,20 +13,33 @@ using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const 
 // In ascending order.  Gives up after the cluster's patience without progress.
 absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVisitor visit);
 
+// A plain value.
+struct Fence {
+  protocol::FenceKind kind = protocol::FenceKind::kNone;
+  uint64_t token = 0;
+};
+
 // What a request must say to pass the fence with this token; nothing for 0.
 rpc::Metadata FenceHeaders(uint64_t token);
 // Unavailable if the request may be repeated.
 absl::Status StatusOf(const errorpb::Error& error);
 
-// Splits regions at the range's ends, and keeps clients out of it (protocol/backup.h).  Where
+// Splits regions at the range's ends, and keeps clients out of it (protocol/fence.h).  Where
 // boundaries must be decodable, the fence reaches to the nearest keys that are.
 // An error from `check`, which is called from several threads before each region, ends it.
-absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token,
+absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence,
                       absl::FunctionRef<absl::Status()> check);
 // Leaves the fences of higher tokens alone.
-absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, uint64_t token);
+absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence);
 // Deletes all data of a part (kTxnPart or kRawPart) behind that fence.
 absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
                          const RangeSet::Range& range, uint64_t token);
+
+// The same for ranges of user keys, which may span both kinds of data.
+absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const RangeSet& ranges,
+                       uint64_t token);
+// Completes the transactions that have committed, and rolls all others back, until no lock is left.
+// `check`: as for SetFence.  REQUIRES: the whole cluster is fenced.
+absl::Status EndAllTransactions(ClusterLink* cluster, absl::FunctionRef<absl::Status()> check);
 
 }  // namespace tikv::client

@@ -1,41 +1,16 @@
 #include "backup/cluster/restore_claim.h"
 
-#include "backup/cluster/regions.h"
 #include "backup/repository/details.h"
 #include "backup/repository/manifest.h"
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "lib/encryption/crypto.h"
 #include "protocol/backup.h"
 
-template <>
-struct nlohmann::adl_serializer<tikv::RangeSet> {
-  static void to_json(json& out, const tikv::RangeSet& set) { out = tikv::client::RangesJson(set); }
-  static void from_json(const json& in, tikv::RangeSet& set) {
-    set = tikv::client::RangesFromJson(in);
-  }
-};
-
 namespace tikv::client {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, source, ts,
-                                                destinations, history, had_versions, token,
-                                                commit_ts, raw_done, txn_ts, part, loaded, records,
-                                                aborted, sealed, finished, warnings, inexact,
-                                                log_ts, backup_ts, standby, position, pending_ts,
-                                                promoting, without_access, pending_deletions)
-
 namespace {
 
 absl::Status TakenOver() { return Aborted("another run has taken over"); }
 
 }  // namespace
-
-nlohmann::json RestoredJson(const RestoreState& state) {
-  return {{"cluster_id", std::to_string(state.source)},
-          {"timestamp", std::to_string(state.ts)},
-          {"time", TimeText(state.ts)}};
-}
 
 std::string_view RestoreClaim::Item() const {
   return partial() ? "partial-restore" : protocol::kRestoreItem;
@@ -44,13 +19,17 @@ std::string_view RestoreClaim::Item() const {
 absl::StatusOr<RestoreClaim> RestoreClaim::Read(ClusterLink* cluster, Scope scope) {
   RestoreClaim claim(cluster, scope);
   ASSIGN_OR_RETURN(claim.stored_, cluster->items().Read(claim.Item()));
-  if (claim.stored_.empty() || DecodeJson(claim.stored_, &claim.state_)) return claim;
-  return DataLoss("PD's record {}{} is damaged", protocol::kBackupConfigPath, claim.Item());
+  const absl::StatusOr<RestoreState> state = RestoreState::Decode(claim.stored_);
+  if (!state.ok())
+    return DataLoss("PD's record {}{} is damaged", protocol::kBackupConfigPath, claim.Item());
+  claim.state_ = *state;
+  return claim;
 }
 
 bool RestoreClaim::CanResume(const RestoreState& job) const {
-  return state_.unfinished() && !state_.aborted && state_.job == job.job && state_.ts == job.ts &&
-         state_.standby == job.standby;
+  return state_.unfinished() && !state_.aborted() && state_.job == job.job && state_.ts == job.ts &&
+         state_.generation == job.generation &&
+         state_.standby.has_value() == job.standby.has_value();
 }
 
 absl::Status RestoreClaim::Check() const {
@@ -58,11 +37,11 @@ absl::Status RestoreClaim::Check() const {
   return now.state_.token == state_.token ? absl::OkStatus() : TakenOver();
 }
 
-absl::Status RestoreClaim::Save() {
-  std::string text = state_.job.empty() ? "" : JsonText(state_);
-  std::map<std::string_view, std::string> also;
+absl::Status RestoreClaim::Save(std::map<std::string_view, std::string> also) {
+  std::string text = state_.Encode();
   if (state_.standby)
-    also[protocol::kStandbyPositionItem] = state_.sealed ? "" : std::to_string(state_.position);
+    also[protocol::kStandbyPositionItem] =
+        state_.sealed() ? "" : std::to_string(standby().position);
   ASSIGN_OR_RETURN(const bool swapped, cluster_->items().Swap(Item(), stored_, text, also));
   if (!swapped) return TakenOver();
   stored_ = std::move(text);
@@ -75,34 +54,48 @@ absl::Status RestoreClaim::Acquire(const RestoreState& job,
   ASSIGN_OR_RETURN(const RestoreClaim other,
                    Read(cluster_, partial() ? Scope::kWhole : Scope::kPartial));
   const RestoreState& whole = partial() ? other.state_ : state_;
-  if (whole.standby && whole.loading() && !CanResume(job))
+  const bool replaces = job.phase == RestorePhase::kClearing;
+  if (whole.standby && whole.fenced() && !CanResume(job) && !replaces)
     return FailedPrecondition("the cluster is a standby: promote it first, or use a new cluster");
-  if (other.state_.loading())
+  if (partial()) {
+    ASSIGN_OR_RETURN(const RegionLeader first, cluster_->Locate(""));
+    if (protocol::FenceOf(first.region) == protocol::FenceKind::kReadOnly)
+      return FailedPrecondition(
+          "the cluster is read-only, since a standby is taking its place or has taken it");
+  }
+  if (other.state_.fenced())
     return FailedPrecondition(
         "the {} is unfinished: repeat its command, or give it up with `restore --abort`",
         other.state_.job);
-  if (!CanResume(job)) {
-    RETURN_IF_ERROR(check_empty());  // A mistaken command must not lock clients out.
-    RETURN_IF_ERROR(Begin(job));
+  std::map<std::string_view, std::string> also;
+  if (replaces || !CanResume(job)) {
+    if (!replaces) RETURN_IF_ERROR(check_empty());  // A mistaken command must not lock clients out.
+    state_ = job;
+    if (!partial()) also[protocol::kHistoryItem] = job.history;
   }
-  if (state_.sealed) return absl::OkStatus();
-  RETURN_IF_ERROR(CheckHistory());
+  if (state_.sealed()) return absl::OkStatus();
+  if (also.empty()) RETURN_IF_ERROR(CheckHistory());
   state_.request = job.request;
   state_.destinations = job.destinations;
-  RETURN_IF_ERROR(TakeOver());
+  RETURN_IF_ERROR(TakeOver(also));
+  if (state_.phase == RestorePhase::kClearing) return Clear();
   if (!state_.part.empty()) return absl::OkStatus();
   absl::Status empty = check_empty();
   if (!empty.ok()) RETURN_IF_ERROR(Abort(/*clear=*/false));
   return empty;
 }
 
-absl::Status RestoreClaim::Begin(const RestoreState& job) {
-  state_ = job;
-  if (!partial())
-    RETURN_IF_ERROR(cluster_->items().Write(protocol::kHistoryItem,
-                                            "restore-" + Hex(encryption::SecureRandom(8))));
-  ASSIGN_OR_RETURN(state_.history, cluster_->items().Read(protocol::kHistoryItem));
-  return absl::OkStatus();
+absl::Status RestoreClaim::Clear() {
+  RETURN_IF_ERROR(RaiseSafePoints(cluster_, 0));  // The stores learn that there is no position.
+  for (const char* part : {kTxnPart, kRawPart})
+    RETURN_IF_ERROR(ClearKeys(cluster_, part, RangeSet::All(), fence()));
+  state_.part = "cleared";  // Late lock resolvers may leave rollback records, which are not data.
+  state_.MoveTo(RestorePhase::kLoading);
+  return Save();
+}
+
+Fence RestoreClaim::OwnFence() const {
+  return {state_.standby ? protocol::FenceKind::kStandby : protocol::FenceKind::kRestore, fence()};
 }
 
 // A forced PD may have missed the job's end, and an unsafe recovery may have lost its data.
@@ -116,47 +109,51 @@ absl::Status RestoreClaim::CheckHistory() {
       state_.job);
 }
 
-absl::Status RestoreClaim::TakeOver() {
+absl::Status RestoreClaim::TakeOver(std::map<std::string_view, std::string> also) {
   ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
-  state_.token = (state_.standby ? protocol::kStandbyFenceBits : protocol::kRestoreFenceBit) | now;
-  RETURN_IF_ERROR(Save());
+  state_.token = protocol::FenceToken(OwnFence().kind, now);
+  RETURN_IF_ERROR(Save(std::move(also)));
   absl::Status fenced = ForEachRange([this](const std::string&, const RangeSet::Range& range) {
-    return SetFence(cluster_, range, fence(), [this] { return Check(); });
+    return SetFence(cluster_, range, OwnFence(), [this] { return Check(); });
   });
   ASSIGN_OR_RETURN(const RestoreClaim latest, Read(cluster_, scope_));
   if (latest.state_.token == state_.token) return fenced;
   // This run has stalled, and may have fenced a region after the other one was done with it.
-  if (!latest.CanResume(state_) || latest.state_.sealed) RETURN_IF_ERROR(Lift());
+  if (latest.state_.sealed() || (!latest.state_.standby && !latest.CanResume(state_)))
+    RETURN_IF_ERROR(Lift());
   return TakenOver();
 }
 
-absl::Status RestoreClaim::Finish() {
-  state_.sealed = true;
-  RETURN_IF_ERROR(Save());
+absl::Status RestoreClaim::Finish(const std::string& new_epoch) {
+  if (state_.finished()) return absl::OkStatus();
+  std::map<std::string_view, std::string> also;
+  if (!new_epoch.empty()) also[protocol::kHistoryItem] = state_.history = new_epoch;
+  state_.MoveTo(RestorePhase::kOpening);
+  RETURN_IF_ERROR(Save(also));
   RETURN_IF_ERROR(Lift());
   cluster_->ReleaseGc(kRestoreGcHolder);
-  state_.finished = true;
+  state_.MoveTo(RestorePhase::kFinished);
   return Save();
 }
 
 absl::Status RestoreClaim::Abort(bool clear) {
-  if (state_.sealed && !state_.aborted) {
+  if (state_.sealed() && !state_.aborted()) {
     RETURN_IF_ERROR(Finish());
     return FailedPrecondition("the {} was already complete, and its data stays", state_.job);
   }
   const bool written = !state_.part.empty();
-  if (!state_.sealed) {
+  if (!state_.sealed()) {
     if (clear) RETURN_IF_ERROR(CheckHistory());
-    state_.aborted = true;
+    state_.MoveTo(RestorePhase::kAborting);
     RETURN_IF_ERROR(TakeOver());
     if (state_.standby)
-      RETURN_IF_ERROR(cluster_->RaiseTimestamp(std::max(state_.position, state_.pending_ts)));
+      RETURN_IF_ERROR(cluster_->RaiseTimestamp(std::max(standby().position, standby().pending_ts)));
     if (clear && written) {
       RETURN_IF_ERROR(ForEachRange([this](const std::string& part, const RangeSet::Range& range) {
         return ClearFenced(cluster_, part, range, fence());
       }));
     }
-    state_.sealed = true;
+    state_.MoveTo(RestorePhase::kAborted);
     RETURN_IF_ERROR(Save());
   }
   RETURN_IF_ERROR(Lift());
@@ -167,7 +164,7 @@ absl::Status RestoreClaim::Abort(bool clear) {
 
 absl::Status RestoreClaim::Lift() {
   return ForEachRange([this](const std::string&, const RangeSet::Range& range) {
-    return LiftFence(cluster_, range, fence());
+    return LiftFence(cluster_, range, OwnFence());
   });
 }
 
@@ -179,6 +176,16 @@ absl::Status RestoreClaim::ForEachRange(
       RETURN_IF_ERROR(action(part, cluster_->StoredRange(part, {start, end})));
   }
   return absl::OkStatus();
+}
+
+absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {
+  if (cluster->is_current()) {
+    const nlohmann::json body = {{"timestamp", std::to_string(ts)}};
+    return cluster->rest().Call("POST", "/pd/api/v1/admin/history-start", body).status();
+  }
+  pdpb::UpdateGCSafePointRequest request;
+  request.set_safe_point(ts);
+  return cluster->CallPd<pdpb::UpdateGCSafePointResponse>("UpdateGCSafePoint", request).status();
 }
 
 }  // namespace tikv::client

@@ -9,7 +9,7 @@
 namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history,
-                                                begin_ts, ts, last_key, last_pair)
+                                                generation, begin_ts, ts, last_key, last_pair)
 
 namespace {
 
@@ -23,6 +23,8 @@ RangeSet::Range RangeOfLastKey(const LogWriterRecord& record) {
 absl::Status LogLineage::Load() {
   ASSIGN_OR_RETURN(stored_, cluster_.items().Read(protocol::kLogWriterItem));
   if (!DecodeJson(stored_, &record_)) record_ = {};
+  if (record_.location == location_ && record_.generation > generation_)
+    return Aborted("another run has taken over");
   if (!has_saved_ || record_.location == location_) return absl::OkStatus();
   return stored_.empty() ? Aborted("the continuous backup was stopped, or PD has lost its record")
                          : Aborted("a run with another URL has taken over");
@@ -51,27 +53,35 @@ absl::Status LogLineage::CheckNoOtherLog() {
 
 absl::Status LogLineage::Resume(uint64_t ts) {
   CHECK_GE(ts, begin_ts());
-  if (record_.location != location_ || record_.ts < ts)
+  if (begin_ts() == 0 || record_.ts < ts)
     return OutOfRange("PD has no record of its end, as after --stop or a rollback of volumes");
-  ASSIGN_OR_RETURN(const std::string history, cluster_.items().Read(protocol::kHistoryItem));
-  if (history != record_.history) return OutOfRange("there was a recovery or a restore");
+  RETURN_IF_ERROR(CheckHistory());
   RETURN_IF_ERROR(StoresRestarted().status());
   RETURN_IF_ERROR(CheckLastRow());
   position_ = ts;
   return Save();
 }
 
-absl::Status LogLineage::Begin(const Manifest& backup) {
+absl::Status LogLineage::CheckHistory() {
+  ASSIGN_OR_RETURN(const std::string history, cluster_.items().Read(protocol::kHistoryItem));
+  return history == record_.history ? absl::OkStatus()
+                                    : OutOfRange("there was a recovery or a restore");
+}
+
+absl::Status LogLineage::Begin(uint64_t ts, const std::string& history) {
   RETURN_IF_ERROR(Load());
-  record_ = {
-      .location = location_, .history = backup.history, .begin_ts = backup.ts, .ts = backup.ts};
-  position_ = backup.ts;
+  record_ = {.location = location_,
+             .history = history,
+             .generation = generation_,
+             .begin_ts = ts,
+             .ts = ts};
+  position_ = ts;
+  RETURN_IF_ERROR(CheckHistory());
   return Save();
 }
 
 absl::Status LogLineage::Extend(const LogPiece& piece) {
-  ASSIGN_OR_RETURN(const std::string history, cluster_.items().Read(protocol::kHistoryItem));
-  if (history != record_.history) return OutOfRange("there was a recovery or a restore");
+  RETURN_IF_ERROR(CheckHistory());
   ASSIGN_OR_RETURN(const bool restarted, StoresRestarted());
   if (restarted) RETURN_IF_ERROR(CheckLastRow());
   next_position_ = piece.to_ts;
@@ -113,6 +123,11 @@ absl::Status LogLineage::CheckLastRow() {
   BackupDetails since;
   ASSIGN_OR_RETURN(since.changes, RangeChangesAfter(&cluster_, record_.ts));
   if (since.ChangedAfter(record_.ts).Contains(key)) return absl::OkStatus();
+  // Watches and standbys must not go on either.
+  RETURN_IF_ERROR(cluster_.items()
+                      .Swap(protocol::kHistoryItem, record_.history,
+                            NewEpoch(&cluster_, "rollback", record_.ts).Encode())
+                      .status());
   return OutOfRange("the cluster lacks its last row, as after a rollback of the stores' volumes");
 }
 

@@ -11,6 +11,7 @@ struct LogWriterRecord {
   std::string location;  // Repository::Id.
   std::string writer;    // Repository::writer_id.
   std::string history;
+  uint64_t generation = 0;
   uint64_t begin_ts = 0;  // Earlier pieces may be of another history.
   uint64_t ts = 0;        // No piece ends later.
   // The last row up to `ts` that was not deleted with a range since: its key in hex, or "" if there
@@ -24,19 +25,28 @@ struct LogWriterRecord {
 class LogLineage {
  public:
   // `cluster` must outlive it.
-  LogLineage(ClusterLink* cluster, std::string location, std::string writer)
-      : cluster_(*cluster), location_(std::move(location)), writer_(std::move(writer)) {}
+  LogLineage(ClusterLink* cluster, std::string location, std::string writer, uint64_t generation)
+      : cluster_(*cluster),
+        location_(std::move(location)),
+        writer_(std::move(writer)),
+        generation_(generation) {}
 
   // Reads PD's record.  Call it first, and again after any error.
   absl::Status Load();
   // FailedPrecondition if a log at another location is advancing.
   absl::Status CheckNoOtherLog();
   // Where the log at this location last began; 0 if PD knows of none.
-  uint64_t begin_ts() const { return record_.location == location_ ? record_.begin_ts : 0; }
+  uint64_t begin_ts() const {
+    return record_.location == location_ && record_.generation == generation_ ? record_.begin_ts
+                                                                              : 0;
+  }
+  protocol::HistoryEpoch Epoch() const {
+    return protocol::HistoryEpoch::Decode(record_.history, cluster_.id());
+  }
   // Goes on from `ts`.  REQUIRES: GC is held there, and it is not below begin_ts().
   absl::Status Resume(uint64_t ts);
-  // Begins anew after this backup.
-  absl::Status Begin(const Manifest& backup);
+  // Begins anew at a backup or a promotion.  `history` is PD's item of that time.
+  absl::Status Begin(uint64_t ts, const std::string& history);
   // Call it before the piece is written.
   absl::Status Extend(const LogPiece& piece);
   // Call it afterwards, to show the piece's end as the log's position.
@@ -44,12 +54,14 @@ class LogLineage {
 
  private:
   absl::Status Save();
+  absl::Status CheckHistory();
   absl::StatusOr<bool> StoresRestarted();
   absl::Status CheckLastRow();
 
   ClusterLink& cluster_;
   const std::string location_;
   const std::string writer_;
+  const uint64_t generation_;
   LogWriterRecord record_;
   std::string stored_;  // PD's item, as this writer last saw it.
   bool has_saved_ = false;

@@ -1,20 +1,25 @@
 #include "backup/log/log_upkeep.h"
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 #include "protocol/timestamp.h"
 
 namespace tikv::client {
 namespace {
 
 uint64_t EarlierBy(uint64_t ts, Duration time) {
-  const auto ms = static_cast<uint64_t>(time / std::chrono::milliseconds(1));
-  return ts - std::min(ts, ms << protocol::kLogicalBits);
+  return protocol::EarlierBy(ts, static_cast<uint64_t>(time / std::chrono::milliseconds(1)));
 }
 
 }  // namespace
 
-void LogUpkeep::Request() {
+void LogUpkeep::OnPiece() {
   if (pass_.running()) return;
+  const nlohmann::json status = cluster_.rest().Read("/pd/api/v1/backup/status").value_or(nullptr);
+  const uint64_t target = LeadingNumber(TextAt(MemberOf(status, "log"), "gc_target"));
+  if (gc_target_.exchange(target) >= target && pieces_until_pass_-- > 0) return;
+  pieces_until_pass_ = LogIndex::kFanIn - 1;
   pass_.Start([this] {
     if (const absl::Status status = Pass(); !status.ok() && !absl::IsAborted(status))
       progress_.Warn(fmt::format("cannot merge or remove pieces of the log: {}", Message(status)));
@@ -25,7 +30,8 @@ void LogUpkeep::Request() {
 absl::Status LogUpkeep::Pass() {
   RETURN_IF_ERROR(store_.CheckClaim());
   const bool may_increment = cluster_.clock().Now() >= next_increment_.load();
-  ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(cluster_.id()));
+  ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(tenure_.folder));
+  RETURN_IF_ERROR(PublishCoverage(backups));
   const Manifest& latest = backups[kTxnPart];
   ASSIGN_OR_RETURN(const LogIndex index, store_.List());
   if (may_increment && NeedsIncrement(index, latest)) {
@@ -36,7 +42,11 @@ absl::Status LogUpkeep::Pass() {
     });
   }
   // The last piece always stays, since it says where to go on.
-  const uint64_t expired = std::min(latest.ts, EarlierBy(index.End() - 1, options_.keep_log));
+  uint64_t expired = std::min(latest.ts, EarlierBy(index.End() - 1, options_.keep_log));
+  ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, repository_.catalog().Pins(tenure_.folder));
+  for (const StandbyPin& pin : pins) {
+    if (pin.IsLive(cluster_.clock().Wall())) expired = std::min(expired, pin.ts - 1);
+  }
   absl::Status status = store_.RemoveUntil(index, expired);
   std::vector<PieceId> left = index.redundant();
   left.insert(left.end(), index.pieces().begin(), index.pieces().end());
@@ -55,6 +65,8 @@ bool LogUpkeep::NeedsIncrement(const LogIndex& index, const Manifest& latest) {
   if (index.Reach(latest.ts) != end || latest.key_check != repository_.KeyCheck() ||
       latest.ts < EarlierBy(end, options_.backup.hold_gc / 2))
     return true;
+  // A new primary compares its data with the chain, while it still has the versions for that.
+  if (latest.generation != tenure_.generation || IsInWayOfGc(latest, end)) return true;
   // The first raw keys, which only a backup can save.
   if (options_.backup.only.empty() && !latest.parts.contains(kRawPart) &&
       (cluster_.KeyKinds().value_or(0) & protocol::kRawKeys) != 0)
@@ -66,12 +78,31 @@ bool LogUpkeep::NeedsIncrement(const LogIndex& index, const Manifest& latest) {
   return bytes >= kBytesPerRegion * NumberAt(regions, "count");
 }
 
+// The chain holds GC at its latest backup, and moves on before GC's next run gets there.
+bool LogUpkeep::IsInWayOfGc(const Manifest& latest, uint64_t now) const {
+  constexpr Duration kRunInterval = std::chrono::minutes(10);  // The default of PD and of TiDB.
+  const uint64_t target = gc_target_;
+  return target > latest.ts ||
+         (target > EarlierBy(latest.ts, kRunInterval) && target <= EarlierBy(now, kRunInterval));
+}
+
+absl::Status LogUpkeep::PublishCoverage(std::map<std::string, Manifest> latest) {
+  nlohmann::json coverage = nlohmann::json::object();
+  const Manifest& txn = latest[kTxnPart];
+  const uint64_t raw_ts = std::max(latest[kRawPart].ts, txn.parts.contains(kRawPart) ? txn.ts : 0);
+  if (raw_ts != 0) coverage["raw_keys"] = TimeText(raw_ts);
+  if (txn.has_etcd_keys) coverage["etcd_keys"] = TimeText(txn.ts);
+  return cluster_.items().Write(protocol::kLogCoverageItem, JsonText(coverage));
+}
+
 void LogUpkeep::WriteIncrement(uint64_t parent_ts) {
   BackupOptions options = options_.backup;
   options.cancelled = [this] { return stopping_.load(); };
   const absl::StatusOr<Manifest> made = CreateOrResume(
       fmt::format("after-{}", parent_ts), &cluster_, &repository_, options, &progress_);
   if (made.ok()) {
+    if (const auto latest = repository_.catalog().Latest(tenure_.folder); latest.ok())
+      PublishCoverage(*latest).IgnoreError();
     progress_.Note(fmt::format("backup {} is complete, as of {}", made->name, TimeText(made->ts)));
   } else if (!stopping_) {
     progress_.Warn(fmt::format("an increment has failed: {}", Message(made.status())));

@@ -3,6 +3,7 @@
 
 #include <atomic>
 
+#include "backup/cluster/history.h"
 #include "backup/log/follow.h"
 #include "backup/repository/log_store.h"
 
@@ -15,24 +16,33 @@ class LogUpkeep {
  public:
   // All must outlive it.
   LogUpkeep(ClusterLink* cluster, Repository* repository, const FollowOptions* options,
-            Progress* progress)
-      : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
+            Progress* progress, const Tenure& tenure)
+      : cluster_(*cluster),
+        repository_(*repository),
+        options_(*options),
+        progress_(*progress),
+        tenure_(tenure) {}
   // Interrupts an increment, which the next run resumes.
   ~LogUpkeep() { stopping_ = true; }
 
-  // Starts a pass, unless one is running.
-  void Request();
+  // Starts a pass, if one is due.
+  void OnPiece();
 
  private:
   absl::Status Pass();
   bool NeedsIncrement(const LogIndex& index, const Manifest& latest);
+  bool IsInWayOfGc(const Manifest& latest, uint64_t now) const;
+  absl::Status PublishCoverage(std::map<std::string, Manifest> latest);
   void WriteIncrement(uint64_t parent_ts);
 
   ClusterLink& cluster_;
   Repository& repository_;
   const FollowOptions& options_;
   Progress& progress_;
-  LogStore store_{&repository_, cluster_.id()};
+  const Tenure tenure_;
+  LogStore store_{&repository_, tenure_.folder, tenure_.generation};
+  uint64_t pieces_until_pass_ = 0;
+  std::atomic<uint64_t> gc_target_ = 0;
   std::atomic<bool> stopping_ = false;
   std::atomic<MonotonicTime> next_increment_{};  // At the earliest; never while one runs.
   BackgroundJob increment_{&cluster_.threads(), "increment"};

@@ -1,7 +1,9 @@
 #include "backup/migration/migrate.h"
 
 #include "backup/cluster/collector.h"
+#include "backup/cluster/history.h"
 #include "backup/cluster/source_checks.h"
+#include "backup/migration/repair.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
 #include "backup/settings/settings.h"
@@ -29,10 +31,13 @@ class Migration {
                      ChooseParts(&from_, options_.backup.only));
     ASSIGN_OR_RETURN(const RecordedSettings first, ReadSourceSettings());
     RETURN_IF_ERROR(AccessRestorer(&to_, &progress_).Check(first.access));
-    RETURN_IF_ERROR(ClaimCluster(
-        &to_, {.job = fmt::format("migration from cluster {}", from_.id()), .source = from_.id()},
-        kvrpcpb::APIVersion_Name(from_.api()), &claim_));
-    if (claim_.state().sealed) {
+    RETURN_IF_ERROR(ClaimCluster(&to_,
+                                 {.phase = RestorePhase::kLoading,
+                                  .job = fmt::format("migration from cluster {}", from_.id()),
+                                  .source = from_.id(),
+                                  .history = NewEpoch(&to_, "migration", 0).Encode()},
+                                 kvrpcpb::APIVersion_Name(from_.api()), &claim_));
+    if (claim_.state().sealed()) {
       RETURN_IF_ERROR(claim_.Finish());
       from_.ReleaseGc(ChainHolder(repository_));
       return AlreadyExists(
@@ -48,7 +53,11 @@ class Migration {
       return FailedPrecondition(
           "earlier runs have copied transactional data, which this one would leave outdated");
     if (has_txn_part) RETURN_IF_ERROR(CatchUp());
-    if (!options_.finish) return result_;
+    if (!options_.finish) {
+      // So that little is left to repair while the writers are stopped.
+      if (has_txn_part) RETURN_IF_ERROR(Repair().status());
+      return result_;
+    }
 
     if (has_txn_part) RETURN_IF_ERROR(CheckNoCommits());  // Early, before the long steps.
     if (result_.has_raw_part) RETURN_IF_ERROR(CopyRaw());
@@ -64,11 +73,16 @@ class Migration {
 
  private:
   absl::StatusOr<RecordedSettings> ReadSourceSettings() {
-    SettingsNote now;
-    ASSIGN_OR_RETURN(now.keyspaces, ReadKeyspaces(&from_));
-    ASSIGN_OR_RETURN(now.settings, ReadSettings(&from_));
-    if (options_.without_access) now.settings.erase(kAccessSetting);
-    return RecordedSettings::Of(now);
+    ASSIGN_OR_RETURN(RecordedSettings now, RecordedSettings::OfCluster(&from_));
+    if (options_.without_access) now.access = {};
+    absl::StatusOr<EtcdKeys> keys = ReadEtcdKeys(&from_);
+    if (absl::IsUnavailable(keys.status()) || absl::IsDeadlineExceeded(keys.status()))
+      return keys.status();
+    if (!keys.ok())
+      now.warning =
+          fmt::format("the source's etcd keys were not copied: {}", Message(keys.status()));
+    now.etcd_keys = std::move(keys).value_or(EtcdKeys());
+    return now;
   }
 
   absl::Status PrepareTarget(const Manifest& backup) {
@@ -125,48 +139,73 @@ class Migration {
                    : absl::OkStatus();
   }
 
+  absl::StatusOr<Checksum> Repair() {
+    return RepairDifferences(
+        {&from_, &to_, &repository_, &claim_, &restorer_, &options_.backup, &progress_},
+        result_.ts);
+  }
+
   absl::Status VerifyTxn() {
-    ASSIGN_OR_RETURN(const Checksum source, MeasureSource(kTxnPart));
-    if (const absl::Status s = restorer_.Compare(kTxnPart, RangeSet::All(), source); !s.ok()) {
-      return absl::IsDataLoss(s) ? DataLoss(
-                                       "{}. Imports and range deletions in the source have this "
-                                       "effect. Start over with an empty cluster.",
-                                       Message(s))
-                                 : s;
-    }
+    ASSIGN_OR_RETURN(const Checksum source, Repair());
     result_.verified += source;
     return CheckNoCommits();
   }
 
-  absl::Status CopyRaw() {
-    // Writers may have run since an earlier attempt, and raw keys have no versions to show it.
-    ASSIGN_OR_RETURN(const Catalog catalog, repository_.catalog().Load(from_.id()));
-    for (const auto* backups : {&catalog.complete, &catalog.unfinished}) {
-      if (backups->contains(kRawPart)) RETURN_IF_ERROR(repository_.Remove(backups->at(kRawPart)));
-    }
+  // Writers may have run since an earlier attempt, and raw keys have no versions to show it.
+  absl::StatusOr<Manifest> BackUpRaw(const std::string& name) {
+    RETURN_IF_ERROR(repository_.Remove({.cluster_id = from_.id(), .name = name}));
     BackupOptions options = options_.backup;
     options.kind = BackupOptions::Kind::kFull;
-    options.only = options.name = kRawPart;
-    ASSIGN_OR_RETURN(const Manifest backup,
-                     CreateBackup(&from_, &repository_, options, &progress_));
+    options.only = kRawPart;
+    options.name = name;
+    return CreateBackup(&from_, &repository_, options, &progress_);
+  }
+
+  absl::Status ReplaceRaw(const Manifest& backup) {
+    RETURN_IF_ERROR(PrepareTarget(backup));
+    // Older stores would delete the long values of transactions too.
+    if (to_.can_hand_over())
+      RETURN_IF_ERROR(ClearKeys(&to_, kRawPart, RangeSet::All(), claim_.fence()));
+    return restorer_.LoadRaw(backup, {});
+  }
+
+  absl::Status CopyRaw() {
+    const MonotonicTime begin = from_.clock().Now();
+    ASSIGN_OR_RETURN(const Manifest backup, BackUpRaw(kRawPart));
     const Checksum& copied = backup.parts.at(kRawPart).checksum;
     ASSIGN_OR_RETURN(const Checksum now, MeasureSource(kRawPart));
-    if (from_.api() != kvrpcpb::V1 && now.keys < copied.keys) {
-      progress_.Note(
-          "raw keys have expired or were deleted during the copy, so it cannot be checked that "
-          "their writers had stopped");
-    } else if (now != copied) {
-      return FailedPrecondition(
-          "clients still write raw keys to the source: stop them, and run this again");
-    }
+    if (now != copied && (from_.api() == kvrpcpb::V1 || now.keys >= copied.keys))
+      return RawWritersRun();
+    RETURN_IF_ERROR(ReplaceRaw(backup));
+    if (now != copied) return CheckOnlyExpired(from_.clock().Now() - begin);
     result_.verified += copied;
-    RETURN_IF_ERROR(PrepareTarget(backup));
-    absl::Status loaded = restorer_.LoadRaw(backup, {});
-    if (!absl::IsDataLoss(loaded)) return loaded;
-    return DataLoss(
-        "{}. Raw keys that were deleted in the source between two attempts have this effect. "
-        "Start over with an empty cluster.",
-        Message(loaded));
+    return absl::OkStatus();
+  }
+
+  // The source has fewer keys than were copied.  A second copy must have the same keys as the
+  // first, apart from those that expire before this check ends.
+  absl::Status CheckOnlyExpired(Duration copy_time) {
+    if (!to_.can_hand_over())
+      return FailedPrecondition(
+          "raw keys expire or are deleted in the source; telling that from a writer needs the "
+          "cluster format of 0.3.0 in the target");
+    progress_.Note(
+        "raw keys have expired during the copy; copying again to check that nobody writes");
+    const WallTime horizon = to_.clock().Wall() + 3 * copy_time + std::chrono::seconds(10);
+    const auto measure = [&] {
+      return restorer_.MeasureRawKeys(RangeSet::All(), static_cast<uint64_t>(horizon.seconds()));
+    };
+    ASSIGN_OR_RETURN(const Checksum first, measure());
+    ASSIGN_OR_RETURN(const Manifest again, BackUpRaw(kRawPart));
+    RETURN_IF_ERROR(ReplaceRaw(again));
+    ASSIGN_OR_RETURN(const Checksum second, measure());
+    result_.verified += second;
+    return first == second ? absl::OkStatus() : RawWritersRun();
+  }
+
+  static absl::Status RawWritersRun() {
+    return FailedPrecondition(
+        "clients still write raw keys to the source: stop them, and run this again");
   }
 
   ClusterLink& from_;

@@ -147,7 +147,26 @@ absl::StatusOr<RestoreSource> Catalog::ChooseWithLog(uint64_t ts, const std::str
   ASSIGN_OR_RETURN(RestoreSource source, ChooseBackups(last->name, std::nullopt, only));
   if (only.empty() && !last->only.empty()) source.raw = LatestWith(kRawPart, ts);
   source.log_ts = ts;
+  source.generation = succession.GenerationAt(ts);
+  source.primary = succession.PrimaryOf(source.generation, cluster_id);
   return source;
+}
+
+const Manifest* Catalog::IncrementFrom(uint64_t ts, uint64_t generation) const {
+  for (const Manifest* backup : ByTime()) {
+    if (FirstRestorable(*backup) <= ts && ts < backup->ts && backup->generation == generation &&
+        !IsMarked(*backup))
+      return backup;
+  }
+  return nullptr;
+}
+
+// A standby takes increments only where the log does not lead.
+bool Catalog::IsPinned(const Manifest& backup, WallTime now) const {
+  return std::ranges::any_of(pins, [&](const StandbyPin& pin) {
+    if (!pin.IsLive(now) || backup.ts < pin.ts) return false;
+    return pin.loading || (backup.incremental() && backup.ts > std::max(pin.ts, log.Reach(pin.ts)));
+  });
 }
 
 void Catalog::DropAfter(uint64_t txn_ts, uint64_t raw_ts) {
@@ -181,6 +200,8 @@ absl::StatusOr<RestoreSource> Catalog::ChooseBackups(const std::string& name,
   }
   source.has_txn = only != kRawPart && source.point.chain.front()->parts.contains(kTxnPart);
   if (only == kTxnPart) source.raw = nullptr;
+  source.generation = last.generation;
+  source.primary = last.Primary();
   if (source.has_txn || source.raw != nullptr) return source;
   return NotFound("backup {} has no {} data", last.name, only);
 }
@@ -274,13 +295,16 @@ std::vector<const Manifest*> Catalog::Expired(
   for (const Manifest* backup : newest_first) {
     if (const auto base = bases.find(backup->name); base != bases.end()) {
       // A chain that went on while a kept full backup ran may be the only one with those times.
-      if (backup->ts > oldest_kept) kept.insert(base->second->name);
+      if (backup->ts > oldest_kept || IsPinned(*backup, now)) kept.insert(base->second->name);
       if (!kept.contains(base->second->name)) expired.push_back(backup);
     } else if (intact < wanted || backup->ts >= oldest_kept || is_recent(*backup)) {
       kept_orphans.insert(backup->base.ts);
     } else if (!kept_orphans.contains(backup->base.ts)) {
       expired.push_back(backup);
     }
+  }
+  for (const auto& [name, backup] : abandoned) {
+    if (backup.ts < oldest_kept) expired.push_back(&backup);
   }
   // A later one may still be running.
   for (const auto& [name, backup] : unfinished) {

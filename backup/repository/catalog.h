@@ -8,6 +8,7 @@
 
 #include "backup/repository/log_index.h"
 #include "backup/repository/manifest.h"
+#include "backup/repository/succession.h"
 #include "lib/env/clock.h"
 
 namespace tikv::client {
@@ -32,12 +33,19 @@ struct RestoreSource {
   uint64_t log_ts = 0;  // Not 0: the log leads from the point to here.
   bool has_txn = false;
   const Manifest* raw = nullptr;
+  uint64_t generation = 0;  // At TxnTime().
+  uint64_t primary = 0;     // The cluster of that generation.
 };
 
-// A standby has taken the cluster's place, with its commits up to `ts`.
-struct Promotion {
-  uint64_t successor = 0;  // Its cluster id; 0: there is none.
-  uint64_t ts = UINT64_MAX;
+// What a standby still needs, and pruning therefore keeps.
+struct StandbyPin {
+  static constexpr std::chrono::days kLifetime{7};  // Unless it is renewed.
+
+  bool IsLive(WallTime now) const { return written_ms >= (now - kLifetime).millis(); }
+
+  uint64_t ts = 0;       // All commits after this,
+  bool loading = false;  // and the backups up to it too.
+  int64_t written_ms = 0;
 };
 
 // A full backup and its increments stay if either rule says so.
@@ -64,6 +72,9 @@ struct Catalog {
                                              const std::string& only) const;
   // The last backup before `ts` from which the log leads there.  DataLoss if there is none.
   absl::StatusOr<RestoreSource> ChooseWithLog(uint64_t ts, const std::string& only) const;
+  // The first sound increment of this generation with all versions from `ts` to its own; may be
+  // null.
+  const Manifest* IncrementFrom(uint64_t ts, uint64_t generation) const;
   // Forgets later backups, so that a restore that is resumed makes the same choice.
   void DropAfter(uint64_t txn_ts, uint64_t raw_ts);
   // Without the backups that are marked, or that build on one.
@@ -84,11 +95,14 @@ struct Catalog {
   std::vector<BackupId> marked;                 // Their files have failed a check.
   std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
   LogIndex log;
-  Promotion promotion;
+  Succession succession;
+  std::map<std::string, Manifest> abandoned;  // Complete, but the succession does not include them.
+  std::vector<StandbyPin> pins;
 
  private:
   absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,
                                               const std::string& only) const;
+  bool IsPinned(const Manifest& backup, WallTime now) const;
   const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
   std::map<std::string, const Manifest*> Bases(bool with_marked) const;

@@ -2,6 +2,7 @@
 
 #include <absl/strings/numbers.h>
 
+#include "backup/repository/write_once.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
 
@@ -9,7 +10,7 @@ namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CatalogSummary, retention, valid_until_ms, oldest_ts,
                                    window_start_ts, base_ts)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Promotion, successor, ts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(StandbyPin, ts, loading, written_ms)
 
 namespace {
 
@@ -18,12 +19,22 @@ std::string LatestPath(uint64_t cluster_id, const std::string& kind) {
   return fmt::format("{}/.latest-{}.json", cluster_id, kind);
 }
 std::string SummaryPath(uint64_t cluster_id) { return fmt::format("{}/.summary.json", cluster_id); }
-std::string PromotionPath(uint64_t cluster_id) {
-  return fmt::format("{}/.promoted.json", cluster_id);
+std::string PromotionPath(uint64_t cluster_id, uint64_t generation) {
+  return fmt::format("{}/.promoted{}.json", cluster_id,
+                     generation == 0 ? "" : fmt::format("-{}", generation));
 }
+std::string PinsPath(uint64_t cluster_id) { return fmt::format("{}/.standbys", cluster_id); }
 std::string MarksPath(uint64_t cluster_id) { return fmt::format("{}/.damaged", cluster_id); }
 std::string MarkPath(const Manifest& backup) {
   return fmt::format("{}/{}-{}", MarksPath(backup.cluster_id), backup.ts, backup.name);
+}
+
+LogIndex IndexOf(const std::vector<PieceId>& pieces, const Succession& succession) {
+  std::vector<PieceId> valid;
+  for (const PieceId& piece : pieces) {
+    if (const std::optional<PieceId> part = succession.Cut(piece)) valid.push_back(*part);
+  }
+  return LogIndex(std::move(valid));
 }
 
 }  // namespace
@@ -42,8 +53,7 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
   constexpr size_t kReaders = 16;
   Catalog catalog{.cluster_id = cluster_id};
   // First, so that the backup at which the log begins is there too.
-  ASSIGN_OR_RETURN(catalog.log, LoadLog(cluster_id, 0));
-  ASSIGN_OR_RETURN(catalog.promotion, ReadPromotion(cluster_id));
+  ASSIGN_OR_RETURN(const std::vector<PieceId> pieces, ListLog(cluster_id, 0));
   ASSIGN_OR_RETURN(const auto entries, store_.List(std::to_string(cluster_id)));
   std::set<std::string> names;
   for (const objstore::Entry& entry : entries) {
@@ -65,6 +75,14 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
     catalog.damaged.merge(one.damaged);
     return absl::OkStatus();
   }));
+  ASSIGN_OR_RETURN(catalog.pins, Pins(cluster_id));
+  // Last, so that it knows the generations of all files.
+  ASSIGN_OR_RETURN(catalog.succession, ReadSuccession(cluster_id));
+  catalog.log = IndexOf(pieces, catalog.succession);
+  for (const Manifest* backup : catalog.ByTime()) {
+    if (!catalog.succession.Includes(*backup))
+      catalog.abandoned.insert(catalog.complete.extract(backup->name));
+  }
   return catalog;
 }
 
@@ -119,11 +137,12 @@ absl::StatusOr<std::vector<BackupId>> CatalogStore::Announced(uint64_t cluster_i
 
 absl::StatusOr<std::map<std::string, Manifest>> CatalogStore::Latest(uint64_t cluster_id) {
   std::map<std::string, Manifest> latest;
+  ASSIGN_OR_RETURN(const Succession succession, ReadSuccession(cluster_id));
   for (const char* kind : {kTxnPart, kRawPart}) {
     ASSIGN_OR_RETURN(const std::vector<BackupId> ids, Announced(cluster_id, kind));
     for (const BackupId& id : ids) {
       absl::StatusOr<Manifest> backup = Read(cluster_id, id);
-      if (absl::IsDataLoss(backup.status())) continue;
+      if (backup.ok() ? !succession.Includes(*backup) : absl::IsDataLoss(backup.status())) continue;
       ASSIGN_OR_RETURN(latest[kind], std::move(backup));
       break;
     }
@@ -176,38 +195,78 @@ absl::StatusOr<std::vector<PieceId>> CatalogStore::ListPieces(uint64_t cluster_i
   return pieces;
 }
 
-absl::StatusOr<LogIndex> CatalogStore::LoadLog(uint64_t cluster_id, uint64_t ts) {
+absl::StatusOr<std::vector<PieceId>> CatalogStore::ListLog(uint64_t cluster_id, uint64_t ts) {
   ASSIGN_OR_RETURN(std::vector<PieceId> pieces, ListPieces(cluster_id, ts));
-  if (pieces.empty()) return LogIndex();
   // A listing can miss both the inputs and the result of a merge.  The next one has the result.
   if (LogIndex(pieces).Windows().size() > 1) {
     ASSIGN_OR_RETURN(const std::vector<PieceId> more, ListPieces(cluster_id, ts));
     pieces.insert(pieces.end(), more.begin(), more.end());
   }
-  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
-  return LogIndex(std::move(pieces), promotion.ts);
+  return pieces;
 }
 
-absl::StatusOr<Promotion> CatalogStore::ReadPromotion(uint64_t cluster_id) {
-  const auto text = store_.Get(PromotionPath(cluster_id), kMaxManifestBytes);
-  Promotion promotion;
-  if (absl::IsNotFound(text.status())) return promotion;
-  RETURN_IF_ERROR(text.status());
-  if (DecodeJson(*text, &promotion)) return promotion;
-  return DataLoss("{} is damaged; remove it if that cluster is gone", PromotionPath(cluster_id));
+absl::StatusOr<LogIndex> CatalogStore::LoadLog(uint64_t cluster_id, uint64_t ts,
+                                               uint64_t generation) {
+  ASSIGN_OR_RETURN(const std::vector<PieceId> pieces, ListLog(cluster_id, ts));
+  if (pieces.empty()) return LogIndex();
+  ASSIGN_OR_RETURN(Succession succession, ReadSuccession(cluster_id));
+  succession.promotions.resize(std::min<uint64_t>(succession.promotions.size(), generation));
+  return IndexOf(pieces, succession);
 }
 
-absl::Status CatalogStore::WritePromotion(uint64_t cluster_id, const Promotion& promotion) {
-  return store_.Put(PromotionPath(cluster_id), JsonText(promotion));
+absl::StatusOr<Succession> CatalogStore::ReadSuccession(uint64_t cluster_id) {
+  Succession succession;
+  {
+    const MutexLock lock(&mutex_);
+    succession = known_[cluster_id];
+  }
+  for (;;) {
+    ASSIGN_OR_RETURN(
+        const auto next,
+        ReadRecord<Promotion>(&store_, PromotionPath(cluster_id, succession.promotions.size())));
+    if (!next) return succession;
+    succession.promotions.push_back(*next);
+    if (!next->continues()) return succession;  // Release 0.2.0 may yet rewrite it.
+    const MutexLock lock(&mutex_);
+    known_[cluster_id] = succession;
+  }
 }
 
-absl::Status CatalogStore::CheckNotPromoted(uint64_t cluster_id) {
-  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
-  if (promotion.successor == 0) return absl::OkStatus();
+absl::StatusOr<Promotion> CatalogStore::Promote(uint64_t cluster_id, uint64_t generation,
+                                                const Promotion& promotion) {
+  const std::string path = PromotionPath(cluster_id, generation);
+  return DecodeRecord<Promotion>(path, PutOnce(&store_, &threads_, path, JsonText(promotion)));
+}
+
+absl::Status CatalogStore::CheckNotPromoted(uint64_t cluster_id, uint64_t generation) {
+  ASSIGN_OR_RETURN(const auto promotion,
+                   ReadRecord<Promotion>(&store_, PromotionPath(cluster_id, generation)));
+  if (!promotion) return absl::OkStatus();
   return Aborted(
       "this cluster's backups here end at {}, when its standby, cluster {}, was promoted: keep "
       "clients away, and use another URL to save its later commits",
-      TimeText(promotion.ts), promotion.successor);
+      TimeText(promotion->ts), promotion->successor);
+}
+
+absl::StatusOr<std::vector<StandbyPin>> CatalogStore::Pins(uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const auto entries, store_.List(PinsPath(cluster_id)));
+  std::vector<StandbyPin> pins;
+  for (const objstore::Entry& entry : entries) {
+    const auto pin = ReadRecord<StandbyPin>(&store_, PinsPath(cluster_id) + "/" + entry.name);
+    if (absl::IsUnavailable(pin.status())) return pin.status();
+    if (const auto found = pin.value_or(std::nullopt)) pins.push_back(*found);
+  }
+  return pins;
+}
+
+absl::Status CatalogStore::Pin(uint64_t cluster_id, uint64_t standby_id, uint64_t ts,
+                               bool loading) {
+  return store_.Put(fmt::format("{}/{}", PinsPath(cluster_id), standby_id),
+                    JsonText(StandbyPin{ts, loading, threads_.clock().Wall().millis()}));
+}
+
+absl::Status CatalogStore::Unpin(uint64_t cluster_id, uint64_t standby_id) {
+  return store_.Remove(fmt::format("{}/{}", PinsPath(cluster_id), standby_id));
 }
 
 CatalogSummary CatalogStore::ReadSummary(uint64_t cluster_id) {

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "backup/repository/catalog.h"
+#include "lib/base/mutex.h"
 #include "lib/env/threads.h"
 #include "lib/objstore/object_store.h"
 
@@ -48,12 +49,20 @@ class CatalogStore {
   absl::Status Mark(const Manifest& backup, const absl::Status& why);
   absl::Status Unmark(const Manifest& backup);
 
-  // At least the pieces that end at `ts` or later, up to a promotion.
-  absl::StatusOr<LogIndex> LoadLog(uint64_t cluster_id, uint64_t ts);
-  absl::StatusOr<Promotion> ReadPromotion(uint64_t cluster_id);
-  absl::Status WritePromotion(uint64_t cluster_id, const Promotion& promotion);
-  // Aborted if a standby has taken the cluster's place.
-  absl::Status CheckNotPromoted(uint64_t cluster_id);
+  // At least the pieces that end at `ts` or later.  With a `generation`, as if that had never
+  // ended, so that a reader stays within one history.
+  absl::StatusOr<LogIndex> LoadLog(uint64_t cluster_id, uint64_t ts,
+                                   uint64_t generation = UINT64_MAX);
+  absl::StatusOr<Succession> ReadSuccession(uint64_t cluster_id);
+  // Ends the generation.  Returns the promotion that has done so, which may be another.
+  absl::StatusOr<Promotion> Promote(uint64_t cluster_id, uint64_t generation,
+                                    const Promotion& promotion);
+  // Aborted if the generation has ended.
+  absl::Status CheckNotPromoted(uint64_t cluster_id, uint64_t generation);
+
+  absl::StatusOr<std::vector<StandbyPin>> Pins(uint64_t cluster_id);
+  absl::Status Pin(uint64_t cluster_id, uint64_t standby_id, uint64_t ts, bool loading);
+  absl::Status Unpin(uint64_t cluster_id, uint64_t standby_id);
 
   // The summary is a cache, so errors are ignored.
   CatalogSummary ReadSummary(uint64_t cluster_id);
@@ -62,11 +71,14 @@ class CatalogStore {
 
  private:
   absl::StatusOr<std::vector<PieceId>> ListPieces(uint64_t cluster_id, uint64_t ts);
+  absl::StatusOr<std::vector<PieceId>> ListLog(uint64_t cluster_id, uint64_t ts);
   // Newest first.
   absl::StatusOr<std::vector<BackupId>> Announced(uint64_t cluster_id, const std::string& kind);
 
   objstore::ObjectStore& store_;
   Threads& threads_;
+  Mutex mutex_;
+  std::map<uint64_t, Succession> known_ ABSL_GUARDED_BY(mutex_);  // What has been read so far.
 };
 
 }  // namespace tikv::client

@@ -54,6 +54,7 @@ std::string BackupDetails::Encode() const {
     item["begin_ts"] = change.begin_ts;
     item["end_ts"] = change.end_ts;
   }
+  for (const auto& [key, value] : etcd_keys) json["etcd_keys"][Hex(key)] = Hex(value);
   return JsonText(json);
 }
 
@@ -71,6 +72,8 @@ absl::StatusOr<BackupDetails> BackupDetails::Decode(const std::string& text) {
     details.copied = RangesFromJson(json.at("copied"));
     details.incomplete = RangesFromJson(json.at("incomplete"));
     details.settings = json.at("settings").get<std::map<std::string, nlohmann::json::object_t>>();
+    for (const auto& [key, value] : json.value("etcd_keys", std::map<std::string, std::string>()))
+      details.etcd_keys[Unhex(key).value_or("")] = Unhex(value).value_or("");
     return details;
   } catch (const nlohmann::json::exception&) {
     return DataLoss("a backup's details are malformed");

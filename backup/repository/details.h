@@ -33,6 +33,7 @@ struct BackupDetails {
   RangeSet copied;                                     // What kChangedPart covers.
   RangeSet incomplete;                                 // A partial restore was filling these.
   nlohmann::json settings = nlohmann::json::object();  // From ReadSettings.
+  std::map<std::string, std::string> etcd_keys;        // From ReadEtcdKeys.
 };
 
 // For JSON in files and in PD: [{"start": HEX, "end": HEX}, ...].  Reading throws as the library

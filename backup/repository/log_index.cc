@@ -13,13 +13,14 @@
 namespace tikv::client {
 
 std::string PieceId::Name() const {
-  return fmt::format("{}-{}-{}-{}-{}.log", from_ts, to_ts, level, bytes, key_check);
+  return fmt::format("{}-{}-{}-{}-{}{}.log", from_ts, FileEnd(), level, bytes, key_check,
+                     generation == 0 ? "" : fmt::format("-{}", generation));
 }
 
 std::optional<PieceId> PieceId::Parse(const std::string& name) {
   const std::vector<std::string> words = absl::StrSplit(name, absl::ByAnyChar("-."));
-  if (words.size() != 6 || !Unhex(words[4])) return std::nullopt;
-  PieceId id{.key_check = words[4]};
+  if (words.size() < 6 || !Unhex(words[4])) return std::nullopt;
+  PieceId id{.key_check = words[4], .generation = LeadingNumber(words[5])};
   auto word = words.begin();
   for (uint64_t* number : {&id.from_ts, &id.to_ts, &id.level, &id.bytes}) {
     if (!absl::SimpleAtoi(*word++, number)) return std::nullopt;
@@ -85,8 +86,10 @@ std::vector<std::vector<PieceId>> LogIndex::PlanMerges(const std::string& key_ch
   for (size_t i = 0; i + kNewest < pieces_.size(); ++i) {
     const PieceId& piece = pieces_[i];
     const bool small = piece.bytes < PieceId::kLargeBytes && piece.level < kTopLevel &&
-                       piece.key_check == key_check;
-    if (!run.empty() && (!small || piece.from_ts != run.back().to_ts)) merge_last(run.size());
+                       piece.key_check == key_check && piece.uncut_ts == 0;
+    if (!run.empty() &&
+        (!small || piece.from_ts != run.back().to_ts || piece.generation != run.back().generation))
+      merge_last(run.size());
     if (!small) continue;
     of_one_level = !run.empty() && run.back().level == piece.level ? of_one_level + 1 : 1;
     run.push_back(piece);

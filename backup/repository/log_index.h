@@ -25,6 +25,7 @@ struct PieceId {
   // The number of the folder for the pieces that end at `ts`.
   static uint64_t HourOf(uint64_t ts);
   std::string Name() const;
+  uint64_t FileEnd() const { return uncut_ts != 0 ? uncut_ts : to_ts; }
   auto operator<=>(const PieceId&) const = default;
 
   uint64_t from_ts = 0;
@@ -32,6 +33,8 @@ struct PieceId {
   uint64_t level = 0;  // How often its rows have been merged.
   uint64_t bytes = 0;  // Before compression, roughly.
   std::string key_check;
+  uint64_t generation = 0;  // See Succession.
+  uint64_t uncut_ts = 0;    // Not 0: the file goes on to here, but a promotion has cut it at to_ts.
 };
 
 // Pieces that adjoin or overlap are of one history: a writer that cannot prove that leaves a gap.
@@ -51,7 +54,9 @@ class LogIndex {
 
   // 0 if it is empty.
   uint64_t End() const;
-  bool AtLimit() const { return End() == limit_ts_; }
+  bool HasGeneration(uint64_t generation) const {
+    return !pieces_.empty() && pieces_.back().generation >= generation;
+  }
   // The stretches without a gap, ascending.
   std::vector<Window> Windows() const;
   // The end of the stretch that includes `ts`, or else 0.

@@ -23,8 +23,9 @@ std::string_view TakeBytes(std::string_view* bytes, size_t count) {
 absl::Status DecodeHeader(std::string_view text, LogPiece* piece) {
   try {
     const nlohmann::json header = ParseShallow(std::string(text));
-    if (header.at("format") != kBackupFormat)
+    if (header.at("format") < 2 || header.at("format") > kBackupFormat)
       return Unimplemented("the log has a format that this version does not know");
+    piece->epoch = header.value("epoch", "");
     header.at("from_ts").get_to(piece->from_ts);
     header.at("to_ts").get_to(piece->to_ts);
     header.at("settings").get_to(piece->settings);
@@ -65,9 +66,13 @@ absl::StatusOr<LogRow> LogRow::Take(std::string_view* rows) {
 }
 
 std::string LogPiece::Encode() const {
-  nlohmann::json header = {{"format", kBackupFormat}, {"from_ts", from_ts},
-                           {"to_ts", to_ts},          {"settings", settings},
-                           {"overflow", overflow},    {"ranges", nlohmann::json::array()}};
+  nlohmann::json header = {{"format", FormatOfGeneration(generation)},
+                           {"epoch", epoch},
+                           {"from_ts", from_ts},
+                           {"to_ts", to_ts},
+                           {"settings", settings},
+                           {"overflow", overflow},
+                           {"ranges", nlohmann::json::array()}};
   for (const RangeNote& note : ranges)
     header["ranges"].push_back({{"copy", note.copy.Encode()}, {"details", note.details.Encode()}});
   const std::string plain = JsonText(header) + '\n' + rows;
@@ -100,6 +105,19 @@ void LogPiece::AppendNotes(const LogPiece& next) {
     if (note.ts > (settings.empty() ? from_ts : settings.back().ts)) settings.push_back(note);
   }
   to_ts = next.to_ts;
+  generation = next.generation;
+  epoch = next.epoch;
+}
+
+void LogPiece::CutAt(uint64_t ts) {
+  CHECK(from_ts < ts && ts <= to_ts);
+  to_ts = ts;
+  std::erase_if(ranges, [ts](const RangeNote& note) { return note.copy.parent_ts >= ts; });
+  for (RangeNote& note : ranges) {
+    if (note.copy.ts <= ts) continue;
+    note.details.copied = note.details.ReplacedAt(ts).Without(note.details.DeletedAfter(ts));
+    note.copy.ts = ts;
+  }
 }
 
 }  // namespace tikv::client

@@ -31,7 +31,7 @@ struct RangeNote {
   BackupDetails details;  // Without checksums and settings.
 };
 
-// A member of SettingsNote::settings, once the cluster has raw keys under API V1.
+// A member of SettingsNote::settings, once the cluster has raw keys.
 inline constexpr char kRawKeysSetting[] = "raw_keys";
 
 // PD's keyspaces and settings (settings.h), as they were read just before `ts`.
@@ -48,6 +48,8 @@ struct LogPiece {
   std::string Encode() const;
   // Takes on the notes and the end of a later piece, but not its rows.
   void AppendNotes(const LogPiece& next);
+  // Makes it end earlier.  The later rows stay, and readers must skip them.
+  void CutAt(uint64_t ts);
 
   // It has the commits of (from_ts, to_ts].
   uint64_t from_ts = 0;
@@ -56,7 +58,9 @@ struct LogPiece {
   std::vector<SettingsNote> settings;  // Likewise.  Their timestamps may be above to_ts.
   // Files with the first rows of a piece that was too large to keep in memory.
   std::vector<std::string> overflow;
-  std::string rows;  // By commit_ts.
+  std::string rows;         // By commit_ts.
+  uint64_t generation = 0;  // See Succession.  It is stored in the name.
+  std::string epoch;        // An encoded protocol::HistoryEpoch; "" if 0.2.0 has written the piece.
 };
 
 }  // namespace tikv::client

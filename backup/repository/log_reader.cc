@@ -4,11 +4,12 @@
 
 namespace tikv::client {
 
-absl::StatusOr<LogPiece> LogReader::ReadNotes(uint64_t from_ts, uint64_t to_ts) {
+absl::StatusOr<LogPiece> LogReader::ReadNotes(uint64_t from_ts, uint64_t to_ts, bool check_rows) {
   LogPiece notes{.from_ts = from_ts, .to_ts = from_ts};
   RETURN_IF_ERROR(ForEachPiece(from_ts, to_ts, [&](const PieceId& id, const LogPiece& piece) {
-    for (const std::string& name : piece.overflow)
-      RETURN_IF_ERROR(store_.ReadOverflow(id, name).status());
+    for (const std::string& name : piece.overflow) {
+      if (check_rows) RETURN_IF_ERROR(store_.ReadOverflow(id, name).status());
+    }
     notes.AppendNotes(piece);
     return absl::OkStatus();
   }));
@@ -19,10 +20,11 @@ absl::StatusOr<LogPiece> LogReader::ReadNotes(uint64_t from_ts, uint64_t to_ts) 
 
 absl::Status LogReader::ReadRows(uint64_t from_ts, uint64_t to_ts,
                                  absl::FunctionRef<absl::Status(const LogRow&)> visit) {
-  const auto visit_all = [&](std::string_view rows) -> absl::Status {
+  const auto visit_all = [&](const PieceId& id, std::string_view rows) -> absl::Status {
     while (!rows.empty()) {
       ASSIGN_OR_RETURN(const LogRow row, LogRow::Take(&rows));
-      if (row.commit_ts > from_ts && row.commit_ts <= to_ts) RETURN_IF_ERROR(visit(row));
+      if (row.commit_ts > from_ts && row.commit_ts <= std::min(to_ts, id.to_ts))
+        RETURN_IF_ERROR(visit(row));
     }
     return absl::OkStatus();
   };
@@ -30,9 +32,9 @@ absl::Status LogReader::ReadRows(uint64_t from_ts, uint64_t to_ts,
                       [&](const PieceId& id, const LogPiece& piece) -> absl::Status {
                         for (const std::string& name : piece.overflow) {
                           ASSIGN_OR_RETURN(const std::string rows, store_.ReadOverflow(id, name));
-                          RETURN_IF_ERROR(visit_all(rows));
+                          RETURN_IF_ERROR(visit_all(id, rows));
                         }
-                        RETURN_IF_ERROR(visit_all(piece.rows));
+                        RETURN_IF_ERROR(visit_all(id, piece.rows));
                         from_ts = id.to_ts;  // The next piece may overlap this one.
                         return absl::OkStatus();
                       });
@@ -72,7 +74,7 @@ absl::StatusOr<std::vector<std::pair<PieceId, LogReader::PiecePtr>>> LogReader::
   uint64_t bytes = 0;
   for (const PieceId& id : index_.Within(from_ts, to_ts)) {
     pieces.emplace_back(id, cache_.contains(id) ? cache_.at(id) : nullptr);
-    if ((bytes += id.bytes) >= kCacheBytes / 2 || pieces.size() == kReaders) break;
+    if ((bytes += id.bytes) >= cache_bytes_ / 2 || pieces.size() == kReaders) break;
   }
   RETURN_IF_ERROR(
       store_.threads().ParallelFor(pieces.size(), kReaders, [&](size_t i) -> absl::Status {
@@ -82,7 +84,7 @@ absl::StatusOr<std::vector<std::pair<PieceId, LogReader::PiecePtr>>> LogReader::
         return absl::OkStatus();
       }));
   for (const auto& [id, piece] : pieces) {
-    if (cached_bytes_ < kCacheBytes && cache_.emplace(id, piece).second) cached_bytes_ += id.bytes;
+    if (cached_bytes_ < cache_bytes_ && cache_.emplace(id, piece).second) cached_bytes_ += id.bytes;
   }
   return pieces;
 }

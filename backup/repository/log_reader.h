@@ -7,18 +7,22 @@
 
 namespace tikv::client {
 
-// Keeps the first pieces that it reads, up to kCacheBytes.  DataLoss means that a piece is missing
+// Keeps the first pieces that it reads, up to CacheBytes.  DataLoss means that a piece is missing
 // or damaged.  Calls block.  Not thread-safe.
 class LogReader {
  public:
-  static constexpr uint64_t kCacheBytes = 64 << 20;
+  static uint64_t CacheBytes(const Repository& repository) {
+    return repository.memory_limit() / 16;
+  }
 
   // `repository` must outlive it.  `index` saves a listing.
-  LogReader(Repository* repository, uint64_t cluster_id, LogIndex index = {})
-      : store_(repository, cluster_id), index_(std::move(index)) {}
+  LogReader(Repository* repository, uint64_t cluster_id, uint64_t generation, LogIndex index = {})
+      : store_(repository, cluster_id, generation),
+        index_(std::move(index)),
+        cache_bytes_(CacheBytes(*repository)) {}
 
-  // The notes of (from_ts, to_ts], as one piece without rows.  Reads and checks all the rows too.
-  absl::StatusOr<LogPiece> ReadNotes(uint64_t from_ts, uint64_t to_ts);
+  // The notes of (from_ts, to_ts], as one piece without rows.
+  absl::StatusOr<LogPiece> ReadNotes(uint64_t from_ts, uint64_t to_ts, bool check_rows = true);
   // Each row of (from_ts, to_ts] once, by commit_ts.
   absl::Status ReadRows(uint64_t from_ts, uint64_t to_ts,
                         absl::FunctionRef<absl::Status(const LogRow&)> visit);
@@ -35,6 +39,7 @@ class LogReader {
 
   LogStore store_;
   LogIndex index_;
+  const uint64_t cache_bytes_;
   std::map<PieceId, PiecePtr> cache_;
   uint64_t cached_bytes_ = 0;
 };

@@ -9,7 +9,7 @@
 namespace tikv::client {
 namespace {
 
-constexpr char kLogWriterFile[] = ".log/writer", kAttachmentsFolder[] = ".log/files";
+constexpr char kAttachmentsFolder[] = ".log/files";
 
 // It covers the path, since a file's name says which commits it has.
 std::string PieceDigest(const std::string& path, std::string_view bytes) {
@@ -26,7 +26,11 @@ std::string LogStore::PathOf(std::string_view name) const {
 }
 
 std::string LogStore::PathOf(const PieceId& id) const {
-  return fmt::format("{}/{}/{}", PathOf(kLogFolder), PieceId::HourOf(id.to_ts), id.Name());
+  return fmt::format("{}/{}/{}", PathOf(kLogFolder), PieceId::HourOf(id.FileEnd()), id.Name());
+}
+
+std::string LogStore::WriterPath() const {
+  return PathOf(generation_ == 0 ? ".log/writer" : fmt::format(".log/writer-{}", generation_));
 }
 
 std::string LogStore::AttachmentName(uint64_t from_ts) {
@@ -49,7 +53,14 @@ absl::StatusOr<LogPiece> LogStore::Get(const std::string& path, const std::strin
   return LogPiece::Decode(bytes);
 }
 
-absl::StatusOr<LogPiece> LogStore::Read(const PieceId& id) { return Get(PathOf(id), id.key_check); }
+absl::StatusOr<LogPiece> LogStore::Read(const PieceId& id) {
+  ASSIGN_OR_RETURN(LogPiece piece, Get(PathOf(id), id.key_check));
+  if (piece.from_ts != id.from_ts || piece.to_ts != id.FileEnd())
+    return DataLoss("{} has other times than its name", PathOf(id));
+  piece.generation = id.generation;
+  piece.CutAt(id.to_ts);
+  return piece;
+}
 
 absl::StatusOr<std::string> LogStore::ReadOverflow(const PieceId& id, const std::string& name) {
   absl::StatusOr<LogPiece> file = Get(PathOf(name), id.key_check);
@@ -58,13 +69,13 @@ absl::StatusOr<std::string> LogStore::ReadOverflow(const PieceId& id, const std:
 }
 
 absl::Status LogStore::Claim() {
-  RETURN_IF_ERROR(repository_.catalog().CheckNotPromoted(cluster_id_));
-  return objects_.Put(PathOf(kLogWriterFile), repository_.writer_id());
+  RETURN_IF_ERROR(repository_.catalog().CheckNotPromoted(cluster_id_, generation_));
+  return objects_.Put(WriterPath(), repository_.writer_id());
 }
 
 absl::Status LogStore::CheckClaim() {
-  RETURN_IF_ERROR(repository_.catalog().CheckNotPromoted(cluster_id_));
-  const auto writer = objects_.Get(PathOf(kLogWriterFile), kMaxManifestBytes);
+  RETURN_IF_ERROR(repository_.catalog().CheckNotPromoted(cluster_id_, generation_));
+  const auto writer = objects_.Get(WriterPath(), kMaxManifestBytes);
   if (absl::IsNotFound(writer.status())) return Aborted("the log was removed");
   if (!writer.ok() || *writer == repository_.writer_id()) return writer.status();
   return Aborted("another run has taken over");
@@ -75,13 +86,13 @@ absl::Status LogStore::Write(const LogPiece& piece, uint64_t level) {
   for (const RangeNote& note : piece.ranges) bytes += note.details.Encode().size();
   for (const SettingsNote& note : piece.settings)
     bytes += JsonText(note.keyspaces).size() + JsonText(note.settings).size();
-  return Put(PathOf(PieceId{piece.from_ts, piece.to_ts, level, bytes, repository_.KeyCheck()}),
+  return Put(PathOf(PieceId{piece.from_ts, piece.to_ts, level, bytes, repository_.KeyCheck(),
+                            piece.generation}),
              piece);
 }
 
-absl::Status LogStore::WriteOverflow(LogPiece* piece) {
-  const std::string& name = piece->overflow.emplace_back(AttachmentName(piece->from_ts));
-  return Put(PathOf(name), {.rows = std::exchange(piece->rows, {})});
+absl::Status LogStore::WriteOverflow(const std::string& name, std::string rows) {
+  return Put(PathOf(name), {.rows = std::move(rows)});
 }
 
 absl::Status LogStore::Compact(const LogIndex& index) {

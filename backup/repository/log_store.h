@@ -9,14 +9,15 @@ namespace tikv::client {
 // Calls block.  Thread-safe.
 class LogStore {
  public:
-  // `repository` must outlive it.
-  LogStore(Repository* repository, uint64_t cluster_id)
-      : repository_(*repository), cluster_id_(cluster_id) {}
+  // `repository` must outlive it.  It sees the log as it is in `generation`, even after that has
+  // ended.
+  LogStore(Repository* repository, uint64_t cluster_id, uint64_t generation)
+      : repository_(*repository), cluster_id_(cluster_id), generation_(generation) {}
 
   Threads& threads() { return repository_.threads(); }
   // At least the pieces that end at `ts` or later.
   absl::StatusOr<LogIndex> List(uint64_t ts = 0) {
-    return repository_.catalog().LoadLog(cluster_id_, ts);
+    return repository_.catalog().LoadLog(cluster_id_, ts, generation_);
   }
   // NotFound if it has been merged or removed; DataLoss if it was altered.
   absl::StatusOr<LogPiece> Read(const PieceId& id);
@@ -27,8 +28,7 @@ class LogStore {
   absl::Status Claim();
   absl::Status CheckClaim();
   absl::Status Write(const LogPiece& piece, uint64_t level = 0);
-  // Moves the rows to a file of their own.
-  absl::Status WriteOverflow(LogPiece* piece);
+  absl::Status WriteOverflow(const std::string& name, std::string rows);
   // A new name for a file or a copy that belongs to the piece that begins at `from_ts`.
   static std::string AttachmentName(uint64_t from_ts);
 
@@ -38,6 +38,7 @@ class LogStore {
   absl::Status RemoveUntil(const LogIndex& index, uint64_t ts);
 
  private:
+  std::string WriterPath() const;
   std::string PathOf(std::string_view name) const;
   std::string PathOf(const PieceId& id) const;
   absl::Status Put(const std::string& path, const LogPiece& piece);
@@ -50,6 +51,7 @@ class LogStore {
   Repository& repository_;
   objstore::ObjectStore& objects_ = repository_.objects();
   const uint64_t cluster_id_;
+  const uint64_t generation_;
 };
 
 }  // namespace tikv::client

@@ -24,7 +24,11 @@ class LogStoreTest : public testing::Test {
     LogPiece piece{from_ts, to_ts};
     for (uint64_t ts = from_ts + 1; ts <= to_ts; ++ts) {
       if (overflows) {
-        EXPECT_TRUE(store_.WriteOverflow(&piece).ok());
+        EXPECT_TRUE(
+            store_
+                .WriteOverflow(piece.overflow.emplace_back(LogStore::AttachmentName(from_ts)),
+                               std::exchange(piece.rows, {}))
+                .ok());
       }
       LogRow{"key", "value", ts, ts}.AppendTo(&piece.rows);
     }
@@ -32,7 +36,7 @@ class LogStoreTest : public testing::Test {
   }
   absl::Status ReadAll(uint64_t from_ts, uint64_t to_ts, const LogIndex& index = {}) {
     absl::Status status =
-        LogReader(&repository_, 1, index).ReadRows(from_ts, to_ts, [&](const LogRow& row) {
+        LogReader(&repository_, 1, 0, index).ReadRows(from_ts, to_ts, [&](const LogRow& row) {
           EXPECT_EQ(row.commit_ts, ++from_ts);
           return absl::OkStatus();
         });
@@ -43,7 +47,7 @@ class LogStoreTest : public testing::Test {
   const std::string dir_ = mkdtemp((testing::TempDir() + "log-XXXXXX").data());
   PosixFileSystem files_;
   Repository repository_ = Open('a');
-  LogStore store_{&repository_, 1};
+  LogStore store_{&repository_, 1, 0};
 };
 
 TEST_F(LogStoreTest, AReaderFindsEachRowOnceAfterMergesAndOverlaps) {
@@ -75,16 +79,16 @@ TEST_F(LogStoreTest, ExpiredPiecesTakeOnlyTheirOwnAttachments) {
 
 TEST_F(LogStoreTest, ALaterWriterOrAPromotionEndsTheClaim) {
   Repository other = Open('b');
-  LogStore rival(&other, 1);
+  LogStore rival(&other, 1, 0);
   ASSERT_TRUE(rival.Claim().ok());
   ASSERT_TRUE(store_.Claim().ok());
   EXPECT_TRUE(absl::IsAborted(rival.CheckClaim()));
   EXPECT_TRUE(store_.CheckClaim().ok());
   Write(0, 2);
   EXPECT_TRUE(absl::IsFailedPrecondition(rival.Read(rival.List()->pieces().at(0)).status()));
-  ASSERT_TRUE(other.catalog().WritePromotion(1, {2, 2}).ok());
+  ASSERT_TRUE(other.catalog().Promote(1, 0, {2, 2}).ok());
   Write(2, 4);  // It was on its way.
-  EXPECT_EQ(store_.List()->End(), 2U);
+  EXPECT_EQ(other.catalog().LoadLog(1, 0)->End(), 2U);
   EXPECT_TRUE(absl::IsAborted(store_.CheckClaim()));
   EXPECT_TRUE(absl::IsAborted(store_.Claim()));
 }

@@ -16,7 +16,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Manifest, cluster_id, name, api_
                                                 parent_ts, exact, unversioned_change, key_check,
                                                 keyspaces, parts, only, requested, details_sha256,
                                                 last_deletion_ts, base, check_next, history,
-                                                logs_changes, store_starts, restored_from)
+                                                logs_changes, store_starts, restored_from, primary,
+                                                generation, has_etcd_keys)
 
 namespace {
 
@@ -48,14 +49,17 @@ absl::Status CheckBackupName(const std::string& name) {
 
 std::string Manifest::Encode() const {
   const nlohmann::json body = *this;
-  return JsonText({{"format", kBackupFormat}, {"backup", body}, {"sha256", DigestOf(body)}}, 2) +
+  return JsonText({{"format", FormatOfGeneration(generation)},
+                   {"backup", body},
+                   {"sha256", DigestOf(body)}},
+                  2) +
          "\n";
 }
 
 absl::StatusOr<Manifest> Manifest::Decode(const std::string& text) {
   try {
     const nlohmann::json json = ParseShallow(text);
-    if (json.at("format") != 1 && json.at("format") != kBackupFormat)
+    if (json.at("format") < 1 || json.at("format") > kBackupFormat)
       return Unimplemented("its manifest has a format that this version does not know");
     if (json.at("sha256") != DigestOf(json.at("backup")))
       return DataLoss("its manifest was altered");

@@ -9,10 +9,15 @@
 #include <string>
 
 #include "backup/repository/checksum.h"
+#include "protocol/history_epoch.h"
 
 namespace tikv::client {
 
-inline constexpr int kBackupFormat = 2;
+inline constexpr int kBackupFormat = 3;
+// Release 0.2.0 can read all that is written before the first promotion.
+constexpr int FormatOfGeneration(uint64_t generation) {
+  return generation == 0 ? 2 : kBackupFormat;
+}
 
 // The names of a backup's parts, each of which is a folder that BR can restore.
 inline constexpr char kTxnPart[] = "txn";
@@ -50,11 +55,15 @@ struct Manifest {
   BackupId ParentId() const { return {parent, parent_ts}; }
   // kTxnPart if it has that part, or else kRawPart.
   std::string Kind() const { return parts.contains(kTxnPart) ? kTxnPart : kRawPart; }
+  uint64_t Primary() const { return primary != 0 ? primary : cluster_id; }
+  protocol::HistoryEpoch Epoch() const {
+    return protocol::HistoryEpoch::Decode(history, Primary());
+  }
   uint64_t Size() const;
   // That a restore gives, if it is exact.
   uint64_t Keys() const;
 
-  uint64_t cluster_id = 0;
+  uint64_t cluster_id = 0;  // Of the first primary, whose folder its successors go on using.
   std::string name;
   std::string api_version;  // "V1", "V1TTL" or "V2".
   uint64_t ts = 0;
@@ -79,6 +88,11 @@ struct Manifest {
   bool logs_changes = false;      // By then, all stores recorded their range changes.
   std::map<std::string, int64_t> store_starts;  // In Unix seconds, by store id.
   uint64_t restored_from = 0;                   // The cluster that this one was filled from.
+
+  // ---- since format 3 ----
+  uint64_t primary = 0;        // The cluster that was backed up.
+  uint64_t generation = 0;     // See Succession.
+  bool has_etcd_keys = false;  // Its details have all of the applications', if there were any.
 };
 
 absl::Status CheckBackupName(const std::string& name);

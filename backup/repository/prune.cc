@@ -45,8 +45,8 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   // Until then, the log's writer knows better how far a standby may be behind.
   const Manifest* latest = catalog->LatestWith(kTxnPart, UINT64_MAX);
   if (!dry_run && latest != nullptr && IsRetired(catalog->log.End(), now))
-    RETURN_IF_ERROR(
-        LogStore(repository, catalog->cluster_id).RemoveUntil(catalog->log, latest->ts));
+    RETURN_IF_ERROR(LogStore(repository, catalog->cluster_id, catalog->succession.generation())
+                        .RemoveUntil(catalog->log, latest->ts));
   return names;
 }
 
@@ -83,6 +83,9 @@ absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* re
     // A backup may outlast `keep_for` by a thirtieth.
     if (retention->keep_for > Duration::zero())
       summary.valid_until_ms = (now + retention->keep_for / 30).millis();
+    if (!catalog.pins.empty())  // They move on.
+      summary.valid_until_ms =
+          std::min(summary.valid_until_ms, (now + std::chrono::hours(1)).millis());
     if (!pruned.ok()) summary.valid_until_ms = 0;
   }
   if (const std::vector<Window> windows = catalog.Windows(); !windows.empty()) {

@@ -243,6 +243,7 @@ absl::StatusOr<std::vector<BackupDetails>> Repository::ReadDetails(const Chain& 
   for (const Manifest* backup : chain) {
     ASSIGN_OR_RETURN(all.emplace_back(), ReadDetails(*backup));
     all.back().settings.clear();
+    all.back().etcd_keys.clear();
   }
   return all;
 }

@@ -31,6 +31,9 @@ class Repository {
 
   // ---- for the log ----
   objstore::ObjectStore& objects() { return *store_; }
+  // That the process is to stay within.  Those who read or write rows each take a share.
+  uint64_t memory_limit() const { return memory_limit_; }
+  void set_memory_limit(uint64_t bytes) { memory_limit_ = bytes; }  // Before any other use.
   // Random, and new in each run.
   const std::string& writer_id() const { return writer_id_; }
   // Encrypts with the first key, if there is one.
@@ -63,7 +66,7 @@ class Repository {
   // ---- reading; DataLoss names the file that is missing, truncated or altered ----
   absl::StatusOr<backup::BackupMeta> ReadMeta(const Manifest& backup, const std::string& part);
   absl::StatusOr<BackupDetails> ReadDetails(const Manifest& backup);
-  // Without the settings, which may be large.
+  // Without the settings and etcd keys, which may be large.
   absl::StatusOr<std::vector<BackupDetails>> ReadDetails(const Chain& chain);
   // Checks that all files are there with their sizes.
   absl::Status CheckPresent(const Manifest& backup);
@@ -86,6 +89,7 @@ class Repository {
   Threads& threads_;
   CatalogStore catalog_{store_.get(), &threads_};
   const std::string writer_id_;
+  uint64_t memory_limit_ = 512 << 20;
 };
 
 }  // namespace tikv::client

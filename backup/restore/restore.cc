@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "backup/cluster/collector.h"
+#include "backup/cluster/history.h"
 #include "backup/settings/access_restorer.h"
 #include "backup/settings/settings.h"
 #include "lib/base/bytes.h"
@@ -105,7 +106,7 @@ class RestoreRun {
     const auto has_raw_keys = [](const SettingsNote& note) {
       return note.settings.contains(kRawKeysSetting);
     };
-    if (options_.source.raw == nullptr && !options_.selection &&
+    if (options_.source.raw == nullptr && !options_.selection && !options_.standby &&
         std::ranges::any_of(notes_.settings, has_raw_keys))
       progress_.Warn("the cluster had raw keys too, which are not in the log and are not restored");
     for (const RangeNote& note : notes_.ranges)
@@ -115,12 +116,13 @@ class RestoreRun {
 
   absl::Status CheckAccess() {
     AccessRestorer access(&cluster_, &progress_);
-    const bool is_source = cluster_.id() == base_.cluster_id;
+    const bool is_source =
+        cluster_.id() == base_.cluster_id || cluster_.id() == options_.source.primary;
     if (options_.selection)
       return is_source ? absl::OkStatus() : access.CheckProtects(settings_.access);
     const RestoreState& earlier = claim_.state();
     const bool had_grants = is_source || (earlier.source == base_.cluster_id &&
-                                          (earlier.finished || !earlier.part.empty()));
+                                          (earlier.finished() || !earlier.part.empty()));
     if (had_grants && options_.access == AccessChoice::kRestore && !options_.standby)
       RETURN_IF_ERROR(access.Withhold(&settings_.access, /*also_mode=*/false));
     return access.Check(settings_.access);
@@ -132,13 +134,31 @@ class RestoreRun {
     if (source.Backups().size() > point_.chain.size()) what += " and " + source.raw->name;
     if (keys_.size() < base_.parts.size()) what += "/" + keys_.begin()->first;
     if (options_.selection) what = options_.selection->Text() + " from " + what;
-    return {.job = fmt::format("restore of {} to {}", what, TimeText(source.TxnTime())),
-            .request = options_.request,
-            .source = base_.cluster_id,
-            .ts = source.Time(),
-            .log_ts = source.log_ts,
-            .backup_ts = source.log_ts == 0 ? 0 : point_.ts,
-            .standby = options_.standby};
+    RestoreState job{.phase = options_.clear ? RestorePhase::kClearing : RestorePhase::kLoading,
+                     .job = fmt::format("restore of {} to {}", what, TimeText(source.TxnTime())),
+                     .request = options_.request,
+                     .source = base_.cluster_id,
+                     .generation = source.generation,
+                     .primary = source.primary,
+                     .ts = source.Time(),
+                     .log_ts = source.log_ts,
+                     .backup_ts = source.log_ts == 0 ? 0 : point_.ts};
+    if (options_.standby) job.standby.emplace();
+    // A standby of the same source that cannot resume its first load has nothing to lose.
+    const RestoreState& earlier = claim_.state();
+    if (options_.standby && earlier.standby && earlier.fenced() && !earlier.follows() &&
+        !earlier.aborted() && !claim_.CanResume(job))
+      job.phase = RestorePhase::kClearing;
+    protocol::HistoryEpoch epoch = NewEpoch(&cluster_, "restore", source.Time());
+    if (source.has_txn && !options_.standby)
+      epoch.Inherit(SourceEpoch(), source.TxnTime(), /*closed=*/false);
+    job.history = epoch.Encode();
+    return job;
+  }
+
+  protocol::HistoryEpoch SourceEpoch() const {
+    return notes_.epoch.empty() ? point_.chain.back()->Epoch()
+                                : protocol::HistoryEpoch::Decode(notes_.epoch, 0);
   }
 
   absl::Status ClaimSelection(const KeySelection& selection) {
@@ -150,7 +170,7 @@ class RestoreRun {
     if (claim_.state().unfinished() && !claim_.CanResume(job))
       return FailedPrecondition("the {} is unfinished: {}give it up with --abort",
                                 claim_.state().job,
-                                claim_.state().aborted ? "" : "repeat its command, or ");
+                                claim_.state().aborted() ? "" : "repeat its command, or ");
     RETURN_IF_ERROR(cluster_.api() == kvrpcpb::V2 ? MapKeyspace(selection) : MapPrefix(selection));
     for (const auto& [part, keys] : keys_) job.destinations[part] = RangeSet(keys.to);
     if (keys_.contains(kTxnPart)) {
@@ -203,7 +223,7 @@ class RestoreRun {
 
   absl::Status FillSelection() {
     ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
-    if (!claim_.state().sealed) RETURN_IF_ERROR(Load(plan));
+    if (!claim_.state().sealed()) RETURN_IF_ERROR(Load(plan));
     for (const auto& [part, keys] : keys_) {
       ASSIGN_OR_RETURN(const Checksum found, restorer_.Measure(part, RangeSet(keys.to)));
       result_.keys += found.keys;
@@ -214,7 +234,7 @@ class RestoreRun {
 
   absl::Status FillCluster() {
     ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
-    if (claim_.state().sealed) {
+    if (claim_.state().sealed()) {
       RecordWarnings();
       return claim_.Finish();
     }
@@ -224,6 +244,9 @@ class RestoreRun {
     RETURN_IF_ERROR(options_.standby ? FollowSettings() : settings_.Fill(&cluster_, &progress_));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
+    std::erase_if(changes_,
+                  [&](const auto& change) { return change.end_ts <= plan.history_start_ts; });
+    RETURN_IF_ERROR(InheritChanges(&cluster_, changes_, options_.source.TxnTime()));
     if (options_.standby) return OpenForReads(plan);
     RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
@@ -243,7 +266,7 @@ class RestoreRun {
 
   // The newest of them, since the log may end here.
   absl::Status FollowSettings() {
-    RestoreState& state = claim_.state();
+    StandbyState& state = claim_.standby();
     state.without_access = options_.access == AccessChoice::kSkip;
     if (notes_.settings.empty() || notes_.settings.back().ts <= notes_.to_ts)
       return settings_.Follow(&cluster_, &state, &progress_);
@@ -257,7 +280,14 @@ class RestoreRun {
     RestoreState& state = claim_.state();
     state.warnings = progress_.Warnings();
     state.inexact = InexactAtEnd(notes_);
-    state.position = plan.log_ts;
+    StandbyState& standby = claim_.standby();
+    standby.position = standby.pending_ts = options_.source.TxnTime();
+    standby.source_epoch = SourceEpoch().Encode();
+    if (const Manifest* raw = options_.source.raw) {
+      standby.raw_ts = raw->ts;
+      standby.source_has_raw |= raw->parts.at(kRawPart).size > 0;
+    }
+    state.MoveTo(RestorePhase::kFollowing);
     return claim_.Save();
   }
 
@@ -265,7 +295,7 @@ class RestoreRun {
   void RecordWarnings() {
     constexpr size_t kMaxRangeBytes = 64 << 10;
     RestoreState& state = claim_.state();
-    if (state.sealed) {
+    if (state.sealed()) {
       if (!state.warnings.empty()) progress_.Warn(state.warnings);
       return;
     }
@@ -284,6 +314,10 @@ class RestoreRun {
     }
     if (!options_.source.has_txn) return RestorePlan();
     ASSIGN_OR_RETURN(const auto details, repository_.ReadDetails(point_.chain));
+    for (const BackupDetails& one : details)
+      changes_.insert(changes_.end(), one.changes.begin(), one.changes.end());
+    for (const RangeNote& note : notes_.ranges)
+      changes_.insert(changes_.end(), note.details.changes.begin(), note.details.changes.end());
     RestorePlan plan = RestorePlan::Of(point_, details, keys_.at(kTxnPart), notes_);
     for (const auto& [start, end] : plan.inexact.ranges()) result_.inexact.Add({start, end});
     return plan;
@@ -312,10 +346,11 @@ class RestoreRun {
   const Manifest& base_ = *point_.chain.front();
   Progress& progress_;
   Restorer restorer_;
-  LogReader log_{&repository_, base_.cluster_id};
+  LogReader log_{&repository_, base_.cluster_id, options_.source.generation};
   LogPiece notes_;
   RecordedSettings settings_;
-  std::map<std::string, KeyMapping> keys_;  // By part.
+  std::map<std::string, KeyMapping> keys_;      // By part.
+  std::vector<protocol::RangeChange> changes_;  // Of the source.
   RestoreResult result_;
 };
 
@@ -347,7 +382,7 @@ absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::str
   return claim->Acquire(job, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const bool has_data, HasData(cluster));
     if (!has_data) return absl::OkStatus();
-    if (earlier.finished && earlier.job == job.job && earlier.ts == job.ts)
+    if (earlier.finished() && earlier.job == job.job && earlier.ts == job.ts)
       return AlreadyExists("the cluster has data: the {} has finished already", job.job);
     return FailedPrecondition("the cluster has data{}; use a new cluster",
                               earlier.unfinished() ? " from the unfinished " + earlier.job : "");
@@ -358,16 +393,6 @@ absl::Status OpenCluster(ClusterLink* cluster, uint64_t history_start_ts, Restor
   RETURN_IF_ERROR(claim->Check());
   if (history_start_ts != 0) RETURN_IF_ERROR(RaiseSafePoints(cluster, history_start_ts));
   return claim->Finish();
-}
-
-absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {
-  if (cluster->is_current()) {
-    const nlohmann::json body = {{"timestamp", std::to_string(ts)}};
-    return cluster->rest().Call("POST", "/pd/api/v1/admin/history-start", body).status();
-  }
-  pdpb::UpdateGCSafePointRequest request;
-  request.set_safe_point(ts);
-  return cluster->CallPd<pdpb::UpdateGCSafePointResponse>("UpdateGCSafePoint", request).status();
 }
 
 void WarnOfInexact(const RangeSet& ranges, Progress* progress) {

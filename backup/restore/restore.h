@@ -22,6 +22,7 @@ struct RestoreOptions {
   std::string request;                    // For RestoreState.
   uint64_t rate_limit = 0;                // Bytes of files per second and store; 0: none.
   bool standby = false;                   // The fence stays, and lets readers in.
+  bool clear = false;                     // Of a standby: deletes all that the cluster has first.
   AccessChoice access = AccessChoice::kRestore;
 };
 
@@ -44,8 +45,6 @@ absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::str
                           RestoreClaim* claim);
 absl::Status OpenCluster(ClusterLink* cluster, uint64_t history_start_ts, RestoreClaim* claim);
 
-// Makes all stores refuse reads below `ts`.  REQUIRES: a restore is unfinished.
-absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts);
 void WarnOfInexact(const RangeSet& ranges, Progress* progress);
 
 }  // namespace tikv::client

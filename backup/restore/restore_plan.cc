@@ -102,6 +102,13 @@ RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupD
   return plan;
 }
 
+RestorePlan RestorePlan::OfLog(const LogPiece& log) {
+  RestorePlan plan{.inexact = InexactAtEnd(log)};
+  PlanLog(log, RangeSet::All(), &plan);
+  std::ranges::reverse(plan.steps);
+  return plan;
+}
+
 bool RestorePlan::Compares(const RestoreStep& step) const {
   return step.until_ts <= compared_ts && step.ranges.Without(compared).empty();
 }
@@ -117,12 +124,6 @@ RangeSet InexactAtEnd(const LogPiece& log) {
   if (inexact.ranges().size() > kMaxRanges)
     inexact.Add({inexact.ranges().begin()->first, inexact.ranges().rbegin()->second});
   return inexact;
-}
-
-bool HasKey(const RangeSet& ranges, std::string_view key) {
-  if (ranges.empty()) return false;
-  auto range = ranges.ranges().upper_bound(std::string(key));
-  return range != ranges.ranges().begin() && ((--range)->second.empty() || key < range->second);
 }
 
 }  // namespace tikv::client

@@ -40,6 +40,8 @@ struct RestorePlan {
   static RestorePlan Of(const RestorePoint& point, const std::vector<BackupDetails>& details,
                         const KeyMapping& keys, const LogPiece& log = {});
 
+  // For a cluster that has all data up to the start of `log`.
+  static RestorePlan OfLog(const LogPiece& log);
   // Whether a checksum covers all that the step loads.
   bool Compares(const RestoreStep& step) const;
 
@@ -57,6 +59,5 @@ struct RestorePlan {
 
 // RestorePlan::inexact at the end of these notes.
 RangeSet InexactAtEnd(const LogPiece& log);
-bool HasKey(const RangeSet& ranges, std::string_view key);
 
 }  // namespace tikv::client

@@ -34,6 +34,21 @@ absl::Status Restorer::LoadTxn(const RestorePlan& plan, const KeyMapping& keys) 
 }
 
 absl::Status Restorer::LoadLog(const RestorePlan& plan, const KeyMapping& keys, LogReader* log) {
+  if (plan.log_rows.empty()) return absl::OkStatus();
+  progress_.Begin("restoring the log", log->BytesOf(plan.log_rows.begin()->first, plan.log_ts));
+  Checksum loaded;
+  RETURN_IF_ERROR(LoadRows(plan, keys, log, [&](const LogRow& row) {
+    const Checksum pair = Checksum::OfPair(row.key, row.value.value_or(""));
+    loaded += pair;
+    progress_.Advance(pair.bytes, pair.bytes);
+    return absl::OkStatus();
+  }));
+  // In a partial restore, a key's rows replace each other.
+  return claim_.partial() ? absl::OkStatus() : CompareLog(plan, loaded);
+}
+
+absl::Status Restorer::LoadRows(const RestorePlan& plan, const KeyMapping& keys, LogReader* log,
+                                absl::FunctionRef<absl::Status(const LogRow&)> on_row) {
   const RestoreState& state = claim_.state();
   if (plan.log_rows.empty()) return absl::OkStatus();
   // From each of these keys on, rows count if they are above the timestamp.
@@ -45,22 +60,22 @@ absl::Status Restorer::LoadLog(const RestorePlan& plan, const KeyMapping& keys, 
     }
   }
   const uint64_t from_ts = plan.log_rows.begin()->first;
-  RowLoader loader = NewRowLoader(claim_.partial() ? state.commit_ts + plan.steps.size() : 0);
-  Checksum loaded;
+  RowLoader loader(
+      &cluster_,
+      {.fence = claim_.fence(),
+       .commit_ts = claim_.partial() ? state.commit_ts + plan.steps.size() : 0,
+       .rate_limit = rate_limit_,
+       .batch_bytes = repository_.memory_limit() / 16,
+       .small_writes = state.standby && cluster_.can_hand_over() ? &small_writes_ : nullptr});
   std::string key;
-  progress_.Begin("restoring the log", log->BytesOf(from_ts, plan.log_ts));
   RETURN_IF_ERROR(log->ReadRows(from_ts, plan.log_ts, [&](LogRow row) {
     if (row.commit_ts <= std::prev(floors.upper_bound(row.key))->second) return absl::OkStatus();
     row.key = key.assign(keys.new_prefix)
                   .append(row.key.substr(std::min(row.key.size(), keys.old_prefix.size())));
-    const Checksum pair = Checksum::OfPair(row.key, row.value.value_or(""));
-    loaded += pair;
-    progress_.Advance(pair.bytes, pair.bytes);
+    RETURN_IF_ERROR(on_row(row));
     return loader.Add(row);
   }));
-  RETURN_IF_ERROR(loader.Flush());
-  // In a partial restore, a key's rows replace each other.
-  return claim_.partial() ? absl::OkStatus() : CompareLog(plan, loaded);
+  return loader.Flush();
 }
 
 absl::Status Restorer::CompareLog(const RestorePlan& plan, const Checksum& expected) {
@@ -112,7 +127,9 @@ absl::Status Restorer::Load(const RestoreStep& step, const KeyMapping& keys, uin
   *plan.download.mutable_storage_backend() = repository_.LocationOf(backup, step.part);
   *plan.download.mutable_cipher_info() = repository_.Cipher(backup);
   import_sstpb::RewriteRule& rule = *plan.download.mutable_rewrite_rule();
-  if (step.until_ts < backup.ts) rule.set_ignore_after_timestamp(step.until_ts);
+  // The files of a copy in the log go beyond its timestamp if a promotion has cut it.
+  if (step.until_ts < backup.ts || backup.parent == kLogFolder)
+    rule.set_ignore_after_timestamp(step.until_ts);
   rule.set_old_key_prefix(keys.old_prefix);
   rule.set_new_key_prefix(keys.new_prefix);
   rule.set_new_timestamp(commit_ts);
@@ -174,17 +191,31 @@ absl::StatusOr<Checksum> Restorer::MeasureVersions(const std::string& part, cons
   return found->Total();
 }
 
+absl::StatusOr<Checksum> Restorer::MeasureRawKeys(const RangeSet& ranges, uint64_t horizon) {
+  Collection collection{.request = NewBackupRequest(cluster_, kRawPart, 0),
+                        .ranges = ranges,
+                        .progress = &progress_,
+                        .find_lookalikes = true};
+  collection.headers.emplace_back(protocol::kExpiryHorizonHeader, std::to_string(horizon));
+  ASSIGN_OR_RETURN(const ChecksumMap found, ComputeChecksums(&cluster_, collection));
+  return found.Total();
+}
+
 absl::Status Restorer::Compare(const std::string& part, const RangeSet& ranges,
                                const Checksum& expected) {
   ASSIGN_OR_RETURN(const Checksum found, Measure(part, ranges));
-  if (found == expected || MayHaveExpired(part, found.keys, expected.keys)) return absl::OkStatus();
+  if (found == expected) return absl::OkStatus();
+  // Expired keys stay until a compaction meets them.
+  if (part == kRawPart && MeasureRawKeys(ranges, 1).value_or(found) == expected)
+    return absl::OkStatus();
+  if (MayHaveExpired(part, found.keys, expected.keys)) return absl::OkStatus();
   return DataLoss("checksum mismatch: the cluster has {}, but should have {}", found.Text(),
                   expected.Text());
 }
 
 bool Restorer::MayHaveExpired(const std::string& part, uint64_t found, uint64_t expected) {
   if (part != kRawPart || cluster_.api() == kvrpcpb::V1 || found >= expected) return false;
-  progress_.Note(
+  progress_.Warn(
       fmt::format("{} of {} raw keys are not visible, as is expected of keys whose TTL has run "
                   "out; so only the files' checksums were compared",
                   expected - found, expected));

@@ -30,15 +30,16 @@ class Restorer {
 
   // These two leave the comparison to the caller.  `commit_ts`: the new timestamp, or 0.
   absl::Status Load(const RestoreStep& step, const KeyMapping& keys, uint64_t commit_ts);
-  RowLoader NewRowLoader(uint64_t commit_ts = 0) {
-    return {&cluster_, {claim_.fence(), commit_ts, rate_limit_}};
-  }
-
+  // Calls `on_row` before it sends each of the plan's rows.
+  absl::Status LoadRows(const RestorePlan& plan, const KeyMapping& keys, LogReader* log,
+                        absl::FunctionRef<absl::Status(const LogRow&)> on_row);
   // Counts each version in (after_ts, ts], or with 0 what is visible at `ts`.
   absl::StatusOr<Checksum> MeasureVersions(const std::string& part, const RangeSet& ranges,
                                            uint64_t after_ts, uint64_t ts);
   // Of what is visible now.
   absl::StatusOr<Checksum> Measure(const std::string& part, const RangeSet& ranges);
+  // Of the raw keys that do not expire by that Unix time.
+  absl::StatusOr<Checksum> MeasureRawKeys(const RangeSet& ranges, uint64_t horizon);
   absl::Status Compare(const std::string& part, const RangeSet& ranges, const Checksum& expected);
 
  private:
@@ -52,6 +53,7 @@ class Restorer {
   RestoreClaim& claim_;
   const uint64_t rate_limit_;
   Progress& progress_;
+  VersionSender small_writes_{&cluster_};
   uint64_t total_bytes_ = 0;  // Of the parts that are being loaded,
   uint64_t done_bytes_ = 0;   // and of those among them that are there.
 };

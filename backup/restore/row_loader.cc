@@ -8,6 +8,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::client {
 namespace {
@@ -74,7 +75,7 @@ absl::StatusOr<size_t> LoadIntoRegion(ClusterLink* cluster, uint64_t fence,
                                       const RegionLeader& leader, Rows rows) {
   // Under API V2, the keys of a TiDB without a keyspace are those of V1.
   const auto api_of = [cluster](const LogRow& row) {
-    return row.key.starts_with('x') ? cluster->api() : kvrpcpb::V1;
+    return row.key.starts_with(protocol::kTxnKeyMode) ? cluster->api() : kvrpcpb::V1;
   };
   import_sstpb::SSTMeta meta = NewImportMeta(leader, api_of(rows.front()));
   meta.set_cf_name("write");
@@ -106,9 +107,9 @@ absl::Status LoadSorted(ClusterLink* cluster, uint64_t fence, Rows rows) {
 }  // namespace
 
 absl::Status RowLoader::Add(const LogRow& row) {
-  constexpr size_t kBatchBytes = 48 << 20;
   row.AppendTo(rows_.get());
-  return rows_->size() + ++count_ * sizeof(LogRow) < kBatchBytes ? absl::OkStatus() : StartBatch();
+  return rows_->size() + ++count_ * sizeof(LogRow) < options_.batch_bytes ? absl::OkStatus()
+                                                                          : StartBatch();
 }
 
 // In the order of the stores' records: each key's newest version comes first.
@@ -141,17 +142,19 @@ absl::Status RowLoader::StartBatch() {
   RETURN_IF_ERROR(sender_.Join());
   count_ = 0;
   sender_.Start([this, rows = std::move(sorted),
-                 bytes = std::exchange(rows_, std::make_unique<std::string>())] {
-    return Send(rows, bytes->size());
+                 bytes = std::exchange(rows_, std::make_unique<std::string>())]() mutable {
+    return Send(std::move(rows), bytes->size());
   });
   return absl::OkStatus();
 }
 
-absl::Status RowLoader::Send(const std::vector<LogRow>& rows, size_t bytes) {
+absl::Status RowLoader::Send(std::vector<LogRow> rows, size_t bytes) {
   constexpr size_t kMinSliceRows = 64, kSlicesPerStore = 12, kMaxSlices = 128;
   const MonotonicTime begin = cluster_.clock().Now();
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> all_stores, cluster_.Stores());
   const size_t stores = std::max<size_t>(all_stores.size(), 1);
+  if (options_.small_writes != nullptr)
+    rows = options_.small_writes->Send(rows, options_.fence, all_stores);
   const size_t slices =
       std::min({1 + rows.size() / kMinSliceRows, kSlicesPerStore * stores, kMaxSlices});
   RETURN_IF_ERROR(cluster_.threads().ParallelFor(slices, slices, [&](size_t i) {

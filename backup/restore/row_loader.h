@@ -3,6 +3,7 @@
 
 #include "backup/cluster/cluster_link.h"
 #include "backup/repository/log_piece.h"
+#include "backup/restore/version_sender.h"
 
 namespace tikv::client {
 
@@ -15,6 +16,8 @@ class RowLoader {
     // Not 0: only each key's last row counts, and gets this timestamp.
     uint64_t commit_ts = 0;
     uint64_t rate_limit = 0;  // Bytes of rows per second and store; 0: none.
+    size_t batch_bytes = 0;
+    VersionSender* small_writes = nullptr;  // Of a standby; may be null.
   };
 
   // `cluster` must outlive it.
@@ -29,7 +32,7 @@ class RowLoader {
   absl::StatusOr<std::vector<LogRow>> SortedRows() const;
   // Waits for the batch before, and sends this one while the caller reads and sorts the next.
   absl::Status StartBatch();
-  absl::Status Send(const std::vector<LogRow>& rows, size_t bytes);
+  absl::Status Send(std::vector<LogRow> rows, size_t bytes);
 
   ClusterLink& cluster_;
   const Options options_;

@@ -128,6 +128,12 @@ absl::Status AccessRestorer::Follow(const AccessRecord& wanted) {
   return cluster_.items().Write(kFollowedGrantsItem, JsonText(followed));
 }
 
+absl::Status AccessRestorer::Adopt(const AccessRecord& own) {
+  std::set<std::string> names;
+  for (const auto& [name, grant] : own.grants) names.insert(name);
+  return cluster_.items().Write(kFollowedGrantsItem, names.empty() ? "" : JsonText(names));
+}
+
 absl::StatusOr<GrantChanges> AccessRestorer::Plan(const AccessRecord& wanted,
                                                   const std::set<std::string>& followed) {
   RETURN_IF_ERROR(Check(wanted));

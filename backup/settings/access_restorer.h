@@ -31,6 +31,8 @@ class AccessRestorer {
   absl::Status AddMode(AccessRecord wanted);
   // For a standby: also changes and revokes the grants that it has from earlier calls.
   absl::Status Follow(const AccessRecord& wanted);
+  // For a former primary: these grants count as those of earlier calls.
+  absl::Status Adopt(const AccessRecord& own);
 
  private:
   absl::Status ReadTarget();

@@ -121,6 +121,21 @@ absl::Status RepeatPurge(const PdApi& pd, uint64_t id) {
       .status();
 }
 
+// The stores know which keyspaces were closed when PD was lost, which is later than any backup.
+absl::Status KeepClosed(const PdApi& pd, Json* keyspaces, Progress* progress) {
+  ASSIGN_OR_RETURN(const Json list, pd.Read(kKeyspacesPath));
+  const Json& closed = MemberOf(list, "forgotten_closed_ids");
+  for (Json& keyspace : *keyspaces) {
+    if (MemberOf(keyspace, "state") != "ENABLED" ||
+        std::count(closed.begin(), closed.end(), MemberOf(keyspace, "id")) == 0)
+      continue;
+    keyspace["state"] = "DISABLED";
+    progress->Warn(fmt::format("keyspace {} was closed after the backup, and stays disabled",
+                               TextAt(keyspace, "name")));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<Json> ReadKeyspaces(ClusterLink* cluster) {
@@ -242,6 +257,7 @@ absl::StatusOr<Json> AddMissingKeyspaces(ClusterLink* cluster, const Json& keysp
     present.push_back(keyspace);
     if (found == used.end() || MemberOf(found->second, "name") != name) missing.push_back(keyspace);
   }
+  RETURN_IF_ERROR(KeepClosed(cluster->rest(), &missing, progress));
   RETURN_IF_ERROR(RestoreKeyspaces(cluster, missing, progress));
   progress->Warn(PendingDeletionsWarning(missing));
   return present;

@@ -12,24 +12,31 @@ using Json = nlohmann::json;
 struct SettingsAround {
   Json before;
   Json after;
+  EtcdKeys etcd_keys;
 };
 
 absl::StatusOr<SettingsAround> ReadSettingsAround(Repository* repository, const RestorePoint& point,
                                                   const LogPiece& log) {
   ASSIGN_OR_RETURN(const BackupDetails last, repository->ReadDetails(*point.chain.back()));
-  SettingsAround around{last.settings, last.settings};
+  SettingsAround around{last.settings, last.settings, last.etcd_keys};
   if (point.ts != point.chain.back()->ts) {
     ASSIGN_OR_RETURN(const BackupDetails earlier,
                      repository->ReadDetails(*point.chain[point.chain.size() - 2]));
-    // An item of either may be in use.  The earlier one wins, since a later change may be the
-    // mistake that the restore is to undo.
-    for (const auto& kind : earlier.settings.items())
-      around.before[kind.key()].update(kind.value());
+    around.before = earlier.settings;
+    around.etcd_keys = earlier.etcd_keys;
   }
   for (const SettingsNote& note : log.settings) {
     around.after = note.settings;
     if (note.ts > log.to_ts) break;
     around.before = note.settings;
+  }
+  // An item of either may be in use.  The earlier one wins, since a later change may be the
+  // mistake that the restore is to undo.
+  for (const auto& kind : around.after.items()) {
+    Json& items = around.before[kind.key()];
+    if (items.is_null()) items = kind.value();
+    if (items.is_object() && kind.value().is_object())
+      items.insert(kind.value().begin(), kind.value().end());
   }
   return around;
 }
@@ -40,7 +47,9 @@ absl::StatusOr<RecordedSettings> RecordedSettings::Read(Repository* repository,
                                                         const RestoreSource& source,
                                                         const LogPiece& log, AccessChoice choice) {
   ASSIGN_OR_RETURN(SettingsAround around, ReadSettingsAround(repository, source.point, log));
-  RecordedSettings recorded{.keyspaces = KeyspacesAt(source.point, log), .settings = around.before};
+  RecordedSettings recorded{.keyspaces = KeyspacesAt(source.point, log),
+                            .settings = around.before,
+                            .etcd_keys = std::move(around.etcd_keys)};
   if (recorded.settings.empty())
     recorded.warning = "backups of 0.1.0 have no resource groups or rules";
   if (source.raw != nullptr && source.raw->ts > source.TxnTime()) {
@@ -63,6 +72,13 @@ absl::StatusOr<RecordedSettings> RecordedSettings::Read(Repository* repository,
   return recorded;
 }
 
+absl::StatusOr<RecordedSettings> RecordedSettings::OfCluster(ClusterLink* cluster) {
+  SettingsNote now;
+  ASSIGN_OR_RETURN(now.keyspaces, ReadKeyspaces(cluster));
+  ASSIGN_OR_RETURN(now.settings, ReadSettings(cluster));
+  return Of(now);
+}
+
 RecordedSettings RecordedSettings::Of(const SettingsNote& note) {
   return {.keyspaces = note.keyspaces,
           .settings = note.settings,
@@ -74,6 +90,7 @@ absl::Status RecordedSettings::Fill(ClusterLink* cluster, Progress* progress) co
   progress->Warn(PendingDeletionsWarning(keyspaces));
   RETURN_IF_ERROR(RestoreKeyspaces(cluster, keyspaces, progress));
   RETURN_IF_ERROR(AccessRestorer(cluster, progress).Add(access));
+  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kOverwrite));
   return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
@@ -83,12 +100,14 @@ absl::Status RecordedSettings::AddTo(ClusterLink* cluster, Progress* progress) c
   progress->Warn(warning);
   ASSIGN_OR_RETURN(const Json present, AddMissingKeyspaces(cluster, keyspaces, progress));
   RETURN_IF_ERROR(restorer.Add(access));
+  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kAddMissing));
   return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, present), progress);
 }
 
-absl::Status RecordedSettings::Follow(ClusterLink* cluster, RestoreState* state,
+absl::Status RecordedSettings::Follow(ClusterLink* cluster, StandbyState* state,
                                       Progress* progress) const {
   RETURN_IF_ERROR(FollowKeyspaces(cluster, keyspaces, progress));
+  state->source_has_raw |= settings.contains(kRawKeysSetting);
   state->pending_deletions = PendingDeletionsWarning(keyspaces);
   if (!state->without_access) RETURN_IF_ERROR(AccessRestorer(cluster, progress).Follow(access));
   return MirrorSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);

@@ -5,6 +5,7 @@
 #include "backup/cluster/restore_claim.h"
 #include "backup/repository/repository.h"
 #include "backup/settings/access_plan.h"
+#include "backup/settings/etcd_keys.h"
 #include "backup/settings/settings.h"
 
 namespace tikv::client {
@@ -21,6 +22,7 @@ struct RecordedSettings {
   // `log`: as for RestorePlan.
   static absl::StatusOr<RecordedSettings> Read(Repository* repository, const RestoreSource& source,
                                                const LogPiece& log, AccessChoice choice);
+  static absl::StatusOr<RecordedSettings> OfCluster(ClusterLink* cluster);  // Without etcd keys.
   static RecordedSettings Of(const SettingsNote& note);
 
   // For a cluster behind a fence.
@@ -28,11 +30,12 @@ struct RecordedSettings {
   // For a cluster that serves.  Its keyspaces stay as they are.
   absl::Status AddTo(ClusterLink* cluster, Progress* progress) const;
   // For a standby, again and again.  Updates `state`, but does not save it.
-  absl::Status Follow(ClusterLink* cluster, RestoreState* state, Progress* progress) const;
+  absl::Status Follow(ClusterLink* cluster, StandbyState* state, Progress* progress) const;
 
   nlohmann::json keyspaces;
   nlohmann::json settings;
   AccessRecord access;
+  EtcdKeys etcd_keys;   // Of the last backup.  A standby gets them only when it is promoted.
   std::string warning;  // Of what is missing from them.
 };
 

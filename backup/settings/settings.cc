@@ -176,6 +176,21 @@ absl::Status DeleteGcLifetime(ClusterLink* cluster, const std::string& keyspace)
   return WriteGcLifetime(cluster, keyspace, "default");
 }
 
+absl::Status ReadSharedLifetime(ClusterLink* cluster, Json* items) {
+  ASSIGN_OR_RETURN(const Json config, cluster->ReadIfServed("/pd/api/v1/config"));
+  if (const std::string lifetime = TextAt(MemberOf(config, "gc"), "lifetime"); !lifetime.empty())
+    (*items)["gc.lifetime"] = lifetime;
+  return absl::OkStatus();
+}
+
+// A lifetime that the cluster has stays, since a shorter one would destroy history.
+absl::Status WriteSharedLifetime(ClusterLink* cluster, const std::string&, const Json& item) {
+  Json own;
+  RETURN_IF_ERROR(ReadSharedLifetime(cluster, &own));
+  if (!own.is_null()) return absl::OkStatus();
+  return cluster->rest().Call("POST", "/pd/api/v1/gc/lifetime", {{"lifetime", item}}).status();
+}
+
 struct SettingKind {
   const char* member;
   const char* noun;
@@ -186,6 +201,8 @@ struct SettingKind {
 
 constexpr SettingKind kSettingKinds[] = {
     {kGcLifetimes, "GC lifetime of keyspace", ReadGcLifetimes, WriteGcLifetime, DeleteGcLifetime},
+    {"config", "setting", ReadSharedLifetime, WriteSharedLifetime,
+     [](ClusterLink*, const std::string&) { return absl::OkStatus(); }},
     {"resource_groups", "resource group", ReadResourceGroups, WriteResourceGroup,
      DeleteResourceGroup},
     {kKeyspaceGroups, "resource group", ReadKeyspaceGroups, WriteResourceGroup,

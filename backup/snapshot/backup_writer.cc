@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "backup/cluster/history.h"
+#include "backup/settings/etcd_keys.h"
 #include "backup/settings/settings.h"
 #include "lib/base/build_info.h"
 #include "lib/base/status.h"
@@ -51,6 +52,7 @@ void BackupWriter::ReleaseGc() { cluster_.ReleaseGc(Holder()); }
 absl::Status BackupWriter::Write() {
   RETURN_IF_ERROR(HoldGc());
   ASSIGN_OR_RETURN(details_.settings, ReadSettings(&cluster_));
+  RETURN_IF_ERROR(AddEtcdKeys());
   RETURN_IF_ERROR(AddRangesBeingRestored(&cluster_, &details_.incomplete));
   if (backup_.parts.contains(kRawPart))
     RETURN_IF_ERROR(WritePart(kRawPart, RangeSet::All()).status());
@@ -60,9 +62,21 @@ absl::Status BackupWriter::Write() {
   return HoldGc();  // It may have lapsed while this run stalled.
 }
 
+// Too many of them, or etcd's own access control, must not cost the cluster its backup.
+absl::Status BackupWriter::AddEtcdKeys() {
+  absl::StatusOr<EtcdKeys> keys = ReadEtcdKeys(&cluster_);
+  if (absl::IsUnavailable(keys.status()) || absl::IsDeadlineExceeded(keys.status()))
+    return keys.status();
+  backup_.has_etcd_keys = keys.ok();
+  if (!keys.ok())
+    progress_.Warn(fmt::format("the backup lacks the etcd keys: {}", Message(keys.status())));
+  details_.etcd_keys = std::move(keys).value_or(EtcdKeys());
+  return absl::OkStatus();
+}
+
 absl::Status BackupWriter::WriteRanges(const RangeSet& ranges) {
   renew_hold_at_ = MonotonicTime::Max();
-  RETURN_IF_ERROR(WritePart(kChangedPart, ranges).status());
+  if (parent_ != nullptr) RETURN_IF_ERROR(WritePart(kChangedPart, ranges).status());
   return WritePart(kTxnPart, ranges).status();
 }
 
@@ -71,7 +85,8 @@ absl::Status BackupWriter::WriteTxn() {
   if (!backup_.exact) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool restarted,
                    QuorumRestartedSince(&cluster_, parent_ != nullptr ? *parent_ : backup_));
-  const bool compares = restarted || options_.compare;
+  const bool compares = restarted || options_.compare ||
+                        (parent_ != nullptr && parent_->generation != backup_.generation);
   if (parent_ != nullptr) {
     ASSIGN_OR_RETURN(const BackupDetails parent, repository_.ReadDetails(*parent_));
     details_.checksums.Add(parent.checksums);

@@ -22,8 +22,8 @@ class BackupWriter {
   // Writes what earlier runs have not, and fills in the manifest, but does not commit it.
   // OutOfRange if GC has passed the backup, or if it differs from the cluster.
   absl::Status Write();
-  // In its place: kChangedPart and kTxnPart of these ranges alone.  REQUIRES: GC is held at the
-  // parent.
+  // In its place: the transactional data of these ranges alone, with a kChangedPart if there is a
+  // parent.  REQUIRES: GC is held.
   absl::Status WriteRanges(const RangeSet& ranges);
   // Whether there is work that another run could resume.
   bool has_files() const { return has_files_; }
@@ -35,6 +35,7 @@ class BackupWriter {
  private:
   std::string Holder() const;
   Duration HoldTime() const;
+  absl::Status AddEtcdKeys();
   absl::Status WriteTxn();
   absl::Status CopyChangedRanges(const BackupDetails& parent, bool whole_segments);
   absl::Status AddLateChanges();

@@ -7,6 +7,7 @@
 #include "backup/settings/settings.h"
 #include "backup/snapshot/backup_writer.h"
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -34,11 +35,12 @@ class BackupRun {
       : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
 
   absl::StatusOr<Manifest> Run() {
-    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
+    ASSIGN_OR_RETURN(tenure_, FindTenure(&cluster_, &repository_));
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     const std::string& name = options_.name;
     if (name.empty()) return Start();
     RETURN_IF_ERROR(CheckBackupName(name));
-    ASSIGN_OR_RETURN(const Catalog named, catalog_.Load(cluster_.id(), name));
+    ASSIGN_OR_RETURN(const Catalog named, catalog_.Load(tenure_.folder, name));
     if (const Manifest* done = named.Find(name)) {
       if (!options_.once)
         return AlreadyExists("backup {} exists already: another run has completed it as of {}",
@@ -59,6 +61,7 @@ class BackupRun {
  private:
   absl::StatusOr<Manifest> Resume(const Manifest& backup) {
     RETURN_IF_ERROR(repository_.CheckKey(backup));
+    if (backup.generation != tenure_.generation) return OutOfRange("an earlier primary began it");
     if (backup.only != options_.only) return OutOfRange("--only has changed");
     std::optional<Manifest> parent;
     if (backup.incremental()) {
@@ -72,7 +75,7 @@ class BackupRun {
   }
 
   absl::StatusOr<Manifest> Start() {
-    ASSIGN_OR_RETURN(latest_, catalog_.Latest(cluster_.id()));
+    ASSIGN_OR_RETURN(latest_, catalog_.Latest(tenure_.folder));
     RETURN_IF_ERROR(PrepareToFollow());
     ASSIGN_OR_RETURN(Manifest full, Describe());
     if (options_.kind == Kind::kFull || latest_.empty()) return Write(full, nullptr);
@@ -102,15 +105,17 @@ class BackupRun {
     }
     if (!cluster_.has_extensions()) return absl::OkStatus();
     // A PD that was put back from a copy may be behind, and the new backup must be the latest.
-    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(cluster_.id(), last.ts));
+    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(tenure_.folder, last.ts));
     return cluster_.RaiseTimestamp(std::max(last.ts, log.End()));
   }
 
   absl::StatusOr<Manifest> Describe() {
-    Manifest backup{.cluster_id = cluster_.id(),
+    Manifest backup{.cluster_id = tenure_.folder,
                     .api_version = kvrpcpb::APIVersion_Name(cluster_.api()),
                     .key_check = repository_.KeyCheck(),
-                    .only = options_.only};
+                    .only = options_.only,
+                    .primary = cluster_.id(),
+                    .generation = tenure_.generation};
     RETURN_IF_ERROR(DescribeHistory(&cluster_, &backup));
     ASSIGN_OR_RETURN(backup.ts, cluster_.Timestamp());
     backup.name = options_.name.empty() ? TimeName(backup.ts) : options_.name;
@@ -139,7 +144,8 @@ class BackupRun {
       return OutOfRange(
           "the encryption key has changed; {} would have avoided a gap",
           parent.key_check.empty() ? "--allow-plain" : "--previous-encryption-key-file");
-    RETURN_IF_ERROR(registry_.Check(parent));
+    RETURN_IF_ERROR(parent.generation < tenure_.generation ? CheckInherited(parent)
+                                                           : registry_.Check(parent));
     Manifest increment = full;
     increment.requested = true;
     increment.parent = parent.name;
@@ -155,10 +161,16 @@ class BackupRun {
     return Write(increment, &parent);
   }
 
+  absl::Status CheckInherited(const Manifest& backup) {
+    ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(&cluster_));
+    if (backup.exact && epoch.Resume(backup.Epoch().id, backup.ts).ok()) return absl::OkStatus();
+    return OutOfRange("there was a recovery or a restore since backup {} began", backup.name);
+  }
+
   // Checks the files of both ends of the chain and of one backup between them, so that the cost
   // does not grow with the chain.  Returns whose turn is next.
   absl::StatusOr<BackupId> CheckAncestors(const Manifest& parent, const BackupId& base) {
-    ASSIGN_OR_RETURN(const std::vector<BackupId> marked, catalog_.Marked(cluster_.id()));
+    ASSIGN_OR_RETURN(const std::vector<BackupId> marked, catalog_.Marked(tenure_.folder));
     for (const BackupId& id : marked) {
       if (id == base || (base.ts < id.ts && id.ts <= parent.ts))
         return OutOfRange("backup {} is damaged", id.name);
@@ -173,7 +185,7 @@ class BackupRun {
   }
 
   absl::StatusOr<Manifest> ReadAncestor(const BackupId& id) {
-    absl::StatusOr<Manifest> ancestor = catalog_.Read(cluster_.id(), id);
+    absl::StatusOr<Manifest> ancestor = catalog_.Read(tenure_.folder, id);
     RETURN_IF_ERROR(ancestor.ok() ? CheckAncestor(*ancestor) : AsEndOfChain(ancestor.status()));
     return ancestor;
   }
@@ -242,15 +254,15 @@ class BackupRun {
     RETURN_IF_ERROR(CheckHistory(backup, parent));
     // Other runs may have removed the parent, or committed later backups.
     if (parent != nullptr)
-      RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(cluster_.id(), parent->Id()).status()));
-    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(cluster_.id()));
+      RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(tenure_.folder, parent->Id()).status()));
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     const BackupId previous = latest[backup.Kind()].Id();
     const bool leads =
         backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain);
     RETURN_IF_ERROR(repository_.CheckClaim(backup));
-    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
-    if (parent == nullptr && backup.requested) catalog_.DropSummary(cluster_.id());
+    if (parent == nullptr && backup.requested) catalog_.DropSummary(tenure_.folder);
     RETURN_IF_ERROR(repository_.Commit(backup));
     if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
     if (leads && options_.kind != Kind::kFull && backup.Kind() == kTxnPart)
@@ -271,6 +283,7 @@ class BackupRun {
   Progress& progress_;
   CatalogStore& catalog_ = repository_.catalog();
   BackupRegistry registry_{&cluster_, repository_.Id()};
+  Tenure tenure_;
   std::map<std::string, Manifest> latest_;  // When this run began.
 };
 
@@ -284,7 +297,8 @@ absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* reposito
 absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cluster,
                                         Repository* repository, BackupOptions options,
                                         Progress* progress) {
-  ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(cluster->id(), name));
+  ASSIGN_OR_RETURN(const Tenure tenure, FindTenure(cluster, repository));
+  ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(tenure.folder, name));
   const bool usable =
       named.complete.empty() && named.damaged.empty() &&
       (named.unfinished.empty() || repository->CheckKey(named.unfinished.at(name)).ok());
@@ -292,6 +306,8 @@ absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cl
   return CreateBackup(cluster, repository, options, progress);
 }
 
-std::string ChainHolder(const Repository& repository) { return "backup-chain-" + repository.Id(); }
+std::string ChainHolder(const Repository& repository) {
+  return protocol::kChainGcHolderPrefix + repository.Id();
+}
 
 }  // namespace tikv::client

@@ -1,112 +1,151 @@
 #include "backup/standby/standby_applier.h"
 
-#include "backup/cluster/regions.h"
-#include "backup/restore/restore.h"
-#include "lib/base/status.h"
+#include "backup/cluster/history.h"
+#include "backup/settings/recorded_settings.h"
+#include "lib/base/check.h"
 #include "protocol/backup.h"
 
 namespace tikv::client {
 
-absl::Status StandbyApplier::AdvanceTo(const LogIndex& index, uint64_t ts) {
+absl::Status StandbyApplier::ApplyLog(const LogIndex& index, uint64_t ts) {
   uint64_t bytes = 0;
-  for (const PieceId& piece : index.Within(state_.position, ts)) {
-    if ((bytes += piece.bytes) < LogReader::kCacheBytes / 2 && piece.to_ts < ts) continue;
-    LogReader log(&repository_, state_.source, index);
-    RETURN_IF_ERROR(Step(&log, std::min(piece.to_ts, ts)));
-    bytes = 0;
+  for (const PieceId& piece : index.Within(standby().position, ts)) {
+    bytes += piece.bytes;
+    if (bytes >= LogReader::CacheBytes(repository_)) ts = std::min(piece.to_ts, ts);
   }
+  LogReader log(&repository_, claim_.state().source, claim_.state().generation, index);
+  ASSIGN_OR_RETURN(const LogPiece notes,
+                   log.ReadNotes(standby().position, ts, /*check_rows=*/false));
+  if (!notes.settings.empty()) RETURN_IF_ERROR(FollowSettings(notes.settings.back()));
+  if (!notes.epoch.empty()) standby().source_epoch = notes.epoch;
+  // Readers are to see each copy at its time, so each has a stretch of its own.
+  for (const RangeNote& note : notes.ranges) {
+    if (note.details.copied.empty()) continue;
+    RETURN_IF_ERROR(ApplyStretch(&log, notes, note.copy.parent_ts));
+    RETURN_IF_ERROR(ApplyStretch(&log, notes, std::min(note.copy.ts, ts)));
+  }
+  return ApplyStretch(&log, notes, ts);
+}
+
+absl::Status StandbyApplier::FollowSettings(const SettingsNote& note) {
+  if (note.ts == settings_ts_) return absl::OkStatus();
+  RETURN_IF_ERROR(RecordedSettings::Of(note).Follow(&cluster_, &standby(), &progress_));
+  RETURN_IF_ERROR(claim_.Save());
+  settings_ts_ = note.ts;
   return absl::OkStatus();
 }
 
-absl::Status StandbyApplier::Step(LogReader* log, uint64_t ts) {
-  ASSIGN_OR_RETURN(const LogPiece notes, log->ReadNotes(state_.position, ts));
-  if (!notes.settings.empty() && notes.settings.back().ts > settings_ts_) {
-    RETURN_IF_ERROR(
-        RecordedSettings::Of(notes.settings.back()).Follow(&cluster_, &state_, &progress_));
-    RETURN_IF_ERROR(claim_.Save());
-    settings_ts_ = notes.settings.back().ts;
-  }
-  state_.inexact = InexactAtEnd(notes);
+absl::Status StandbyApplier::ApplyStretch(LogReader* log, const LogPiece& notes, uint64_t ts) {
+  if (ts <= standby().position) return absl::OkStatus();
+  LogPiece stretch{.from_ts = standby().position, .to_ts = ts};
+  BackupDetails details;
   for (const RangeNote& note : notes.ranges) {
-    if (note.details.copied.empty()) continue;
-    const uint64_t end = std::min(note.copy.ts, ts);
-    RETURN_IF_ERROR(repository_.CheckPresent(note.copy));
-    RETURN_IF_ERROR(ApplyRows(log, note.copy.parent_ts));
-    RETURN_IF_ERROR(ApplyCopy(note, end));
-    RETURN_IF_ERROR(ApplyRows(log, end, note.details.copied));
+    if (note.copy.ts <= stretch.from_ts || note.copy.parent_ts >= ts) continue;
+    stretch.ranges.push_back(note);
+    details.changes.insert(details.changes.end(), note.details.changes.begin(),
+                           note.details.changes.end());
   }
-  return ApplyRows(log, ts);
+  const RestorePlan plan = RestorePlan::OfLog(stretch);
+  RETURN_IF_ERROR(LoadFiles(plan, details));
+  RETURN_IF_ERROR(restorer_.LoadRows(plan, {}, log, [&](const LogRow&) { return Announce(ts); }));
+  return MoveTo(ts, plan);
 }
 
-absl::Status StandbyApplier::Announce(uint64_t ts) {
-  if (ts <= state_.pending_ts) return absl::OkStatus();
-  state_.pending_ts = ts;
+absl::Status StandbyApplier::ApplyIncrement(const Manifest& increment) {
+  CHECK(increment.exact && increment.parent_ts <= standby().position);
+  ASSIGN_OR_RETURN(const BackupDetails details, repository_.ReadDetails(increment));
+  const RestorePlan plan = RestorePlan::Of({{&increment}, increment.ts}, {details}, {});
+  RETURN_IF_ERROR(FollowSettings({increment.ts, increment.keyspaces, details.settings}));
+  RETURN_IF_ERROR(LoadFiles(plan, details));
+  // The log since the parent may have commits that the primary has lost, as by a rollback of
+  // volumes.
+  if (standby().position != increment.parent_ts) {
+    progress_.Note("reads pause while the data is compared with the backup");
+    ASSIGN_OR_RETURN(const Checksum found, MeasureAt(plan.compared, increment.ts));
+    if (found != plan.steps.back().checksum)
+      return OutOfRange("its data differs from that of backup {}", increment.name);
+  }
+  standby().source_epoch = increment.Epoch().Encode();
+  return MoveTo(increment.ts, plan);
+}
+
+absl::Status StandbyApplier::ApplyRaw(const Manifest& backup) {
+  RETURN_IF_ERROR(ClearKeys(&cluster_, kRawPart, RangeSet::All(), claim_.fence()));
+  claim_.state().loaded = claim_.state().records = 0;
+  if (backup.parts.at(kRawPart).size > 0) RETURN_IF_ERROR(restorer_.LoadRaw(backup, {}));
+  standby().raw_ts = backup.ts;
   return claim_.Save();
 }
 
-absl::Status StandbyApplier::ApplyRows(LogReader* log, uint64_t ts, const RangeSet& except) {
-  if (ts <= state_.position) return absl::OkStatus();
-  RowLoader loader = restorer_.NewRowLoader();
-  RETURN_IF_ERROR(log->ReadRows(state_.position, ts, [&](const LogRow& row) {
-    if (HasKey(except, row.key)) return absl::OkStatus();
-    RETURN_IF_ERROR(Announce(ts));
-    return loader.Add(row);
-  }));
-  RETURN_IF_ERROR(loader.Flush());
-  state_.position = ts;
-  return claim_.Save();
-}
-
-absl::Status StandbyApplier::ApplyCopy(const RangeNote& note, uint64_t ts) {
-  // Versions above the copy's start would escape the comparison, unless they are the copy's own.
-  const bool aligned = state_.position == note.copy.parent_ts &&
-                       (state_.pending_ts <= state_.position || state_.pending_ts == ts);
-  RETURN_IF_ERROR(Announce(ts));
-  bool equal = false;
-  if (aligned) {
-    ASSIGN_OR_RETURN(equal, RepeatChanges(note));
+absl::Status StandbyApplier::LoadFiles(const RestorePlan& plan, const BackupDetails& details) {
+  if (plan.steps.empty()) return absl::OkStatus();
+  for (const RestoreStep& step : plan.steps) {
+    if (step.part == kTxnPart) RETURN_IF_ERROR(repository_.CheckPresent(*step.backup));
   }
-  if (!equal) RETURN_IF_ERROR(ReplaceRanges(note));
-  return Load(note, kTxnPart, ts);
+  for (const RestoreStep& step : plan.steps) {
+    // Versions above the copy's start would escape the comparison, unless they are the copy's own.
+    const bool aligned =
+        standby().position == step.backup->parent_ts &&
+        (standby().pending_ts <= standby().position || standby().pending_ts == step.until_ts);
+    RETURN_IF_ERROR(Announce(step.until_ts));
+    if (step.part == kTxnPart) {
+      RETURN_IF_ERROR(Load(step));
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool equal, aligned ? RepeatChanges(step, details) : false);
+    if (!equal) RETURN_IF_ERROR(ReplaceRanges(step));
+  }
+  return InheritChanges(&cluster_, details.changes, plan.steps.back().until_ts);
 }
 
 // Readers see what the primary's did: deleted keys vanish, imported ones appear, and others stay.
-absl::StatusOr<bool> StandbyApplier::RepeatChanges(const RangeNote& note) {
-  ASSIGN_OR_RETURN(const backup::BackupMeta kept, repository_.ReadMeta(note.copy, kChangedPart));
-  RangeSet emptied = note.details.DeletedAfter(0).Intersection(note.details.copied);
+absl::StatusOr<bool> StandbyApplier::RepeatChanges(const RestoreStep& copy,
+                                                   const BackupDetails& details) {
+  ASSIGN_OR_RETURN(const backup::BackupMeta kept, repository_.ReadMeta(*copy.backup, kChangedPart));
+  RangeSet emptied = details.DeletedAfter(0).Intersection(copy.ranges);
   for (const backup::File& file : kept.files()) emptied.Remove({file.start_key(), file.end_key()});
-  RETURN_IF_ERROR(Clear(emptied));
-  RETURN_IF_ERROR(Load(note, kChangedPart, note.copy.ts));
-  // Stores refuse a read that is more than the reserve ahead of PD.
-  constexpr uint64_t kReserve = uint64_t{protocol::kStandbyReserveMs + 2} << kLogicalBits;
-  RETURN_IF_ERROR(cluster_.RaiseTimestamp(state_.position - kReserve));
-  const auto found = restorer_.MeasureVersions(kTxnPart, note.details.copied, 0, state_.position);
+  RETURN_IF_ERROR(ClearKeys(&cluster_, kTxnPart, emptied, claim_.fence()));
+  RETURN_IF_ERROR(Load(copy));
+  const absl::StatusOr<Checksum> found = MeasureAt(copy.ranges, standby().position);
   if (absl::IsOutOfRange(found.status())) return false;
   RETURN_IF_ERROR(found.status());
-  return *found == note.copy.parts.at(kChangedPart).checksum;
+  return *found == copy.backup->parts.at(kChangedPart).checksum;
 }
 
 // Keys that are to stay are missing for a while, so no snapshot so far may be read any longer.
-absl::Status StandbyApplier::ReplaceRanges(const RangeNote& note) {
+absl::Status StandbyApplier::ReplaceRanges(const RestoreStep& copy) {
   progress_.Note("reads pause while a range is loaded anew");
-  RETURN_IF_ERROR(cluster_.RaiseTimestamp(state_.position));
-  RETURN_IF_ERROR(RaiseSafePoints(&cluster_, state_.position + 1));
-  RETURN_IF_ERROR(Clear(note.details.copied));
-  return Load(note, kChangedPart, note.copy.ts);
+  RETURN_IF_ERROR(cluster_.RaiseTimestamp(standby().position));
+  RETURN_IF_ERROR(RaiseSafePoints(&cluster_, standby().position + 1));
+  RETURN_IF_ERROR(ClearKeys(&cluster_, kTxnPart, copy.ranges, claim_.fence()));
+  return Load(copy);
 }
 
-absl::Status StandbyApplier::Load(const RangeNote& note, const std::string& part, uint64_t ts) {
-  if (note.copy.parts.at(part).size == 0) return absl::OkStatus();
-  state_.loaded = state_.records = 0;  // What an earlier attempt has loaded may have been cleared.
-  return restorer_.Load({&note.copy, part, note.details.copied, ts, std::nullopt}, {}, 0);
+absl::StatusOr<Checksum> StandbyApplier::MeasureAt(const RangeSet& ranges, uint64_t ts) {
+  // Stores refuse a read that is more than the reserve ahead of PD.
+  RETURN_IF_ERROR(
+      cluster_.RaiseTimestamp(protocol::EarlierBy(ts, protocol::kStandbyReserveMs + 2)));
+  return restorer_.MeasureVersions(kTxnPart, ranges, 0, ts);
 }
 
-absl::Status StandbyApplier::Clear(RangeSet ranges) {
-  if (cluster_.api() == kvrpcpb::V2) ranges.Remove({"r", "s"});  // Raw keys.
-  for (const auto& [start, end] : ranges.ranges())
-    RETURN_IF_ERROR(ClearFenced(&cluster_, kTxnPart, cluster_.StoredRange(kTxnPart, {start, end}),
-                                claim_.fence()));
-  return absl::OkStatus();
+absl::Status StandbyApplier::Load(const RestoreStep& step) {
+  if (step.backup->parts.at(step.part).size == 0) return absl::OkStatus();
+  claim_.state().loaded = claim_.state().records =
+      0;  // What an earlier attempt has loaded may have been cleared.
+  return restorer_.Load(step, {}, 0);
+}
+
+absl::Status StandbyApplier::Announce(uint64_t ts) {
+  if (ts <= standby().pending_ts) return absl::OkStatus();
+  standby().pending_ts = ts;
+  return claim_.Save();
+}
+
+absl::Status StandbyApplier::MoveTo(uint64_t ts, const RestorePlan& plan) {
+  CHECK_GT(ts, standby().position);
+  standby().position = ts;
+  claim_.state().inexact = plan.inexact;
+  return claim_.Save();
 }
 
 }  // namespace tikv::client

@@ -5,6 +5,7 @@
 
 #include "client/ctl/cluster_status.h"
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -77,6 +78,15 @@ absl::StatusOr<json> FetchGcScope(const PdApi& pd, const GcCommand& command) {
   return NotFound("PD does not list keyspace {}", keyspace);
 }
 
+// A healthy continuous backup moves its chain's hold as soon as that is in GC's way.
+bool WaitsForIncrement(const PdApi& pd, const json& scope) {
+  if (GcText(scope, "blocked_by").find(protocol::kChainGcHolderPrefix) == std::string::npos)
+    return false;
+  const json status = pd.Read("/pd/api/v1/backup/status").value_or(json());
+  const json& lag = MemberOf(MemberOf(status, "log"), "lag_seconds");
+  return lag.is_number() && lag < 30;
+}
+
 // Why a run that has ended did not reach its target.
 absl::Status WhyShortOfTarget(const json& scope) {
   if (const std::string error = GcText(scope, "error"); !error.empty()) return Aborted("{}", error);
@@ -109,6 +119,7 @@ absl::StatusOr<std::string> RunGc(const PdApi& pd, const GcCommand& command,
     return fmt::format("PD is advancing the safe points to {}.\n", GcText(run, "target_time", "0"));
   }
   std::string shown;
+  int repeats = 20;
   for (int failures = 0;; std::this_thread::sleep_for(kPollInterval)) {
     const absl::StatusOr<json> scope = FetchGcScope(pd, command);
     failures = scope.ok() ? 0 : failures + 1;
@@ -120,6 +131,13 @@ absl::StatusOr<std::string> RunGc(const PdApi& pd, const GcCommand& command,
                          GcText(*scope, "gc_safe_point_time", "0"));
     }
     const std::string phase = GcText(*scope, "phase");
+    if (phase == "idle" && --repeats > 0 && WaitsForIncrement(pd, *scope)) {
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+      GcCommand again = command;
+      again.fields["to"] = CellOf(MemberOf(run, "target"));
+      RETURN_IF_ERROR(PostGc(pd, "run", again).status());
+      continue;
+    }
     if (phase == "idle") return WhyShortOfTarget(*scope);
     if (std::exchange(shown, phase) != phase) progress(phase);
   }

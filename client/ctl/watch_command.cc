@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <nlohmann/json.hpp>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -27,7 +28,8 @@ class WatchFormatter {
       case WatchEvent::Kind::kTransaction:
         return TransactionLine(event);
       case WatchEvent::Kind::kProgress:
-        return Line("progress", fmt::format(R"(,"position":"{}")", event.timestamp));
+        return Line("progress", fmt::format(R"(,"position":"{}","epoch":{})", event.timestamp,
+                                            nlohmann::json(Printable(event.epoch)).dump()));
       case WatchEvent::Kind::kRangeDeleted:
         return Line("range_deleted", Range(event) + Interval(event));
       case WatchEvent::Kind::kRangeImported:

@@ -3,24 +3,16 @@
 #include "lib/base/boundaries.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::client {
-namespace {
-
-std::string BigEndian32(uint32_t n) {
-  return {static_cast<char>(n >> 24), static_cast<char>(n >> 16), static_cast<char>(n >> 8),
-          static_cast<char>(n)};
-}
-
-}  // namespace
 
 KeyCodec::KeyCodec(Mode mode, std::optional<uint32_t> keyspace)
     : keyspace_(keyspace.value_or(0)),
       encoded_(keyspace.has_value() || mode == Mode::kTransactional) {
   if (!keyspace) return;
-  const uint32_t prefix = static_cast<uint32_t>(mode) << 24 | *keyspace;
-  prefix_ = BigEndian32(prefix);
-  prefix_end_ = BigEndian32(prefix + 1);
+  prefix_ = protocol::KeyspacePrefix(static_cast<char>(mode), *keyspace);
+  prefix_end_ = protocol::KeyspacePrefix(static_cast<char>(mode), *keyspace + 1);
 }
 
 KeyCodec KeyCodec::ForTransactions(std::optional<uint32_t> keyspace) {

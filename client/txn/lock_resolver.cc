@@ -64,7 +64,9 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
       if (!now.ok()) return self->round_->InquiryDone(now.status());
       const ResolveOptions& options = self->round_->options;
       const uint64_t grace_ms = options.observer ? protocol::kObserverGraceMs : 0;
-      self->decision_.emplace(self->lock_, LockDecision::Caller{*now, options.reader_ts, grace_ms});
+      self->decision_.emplace(
+          self->lock_, LockDecision::Caller{options.ignore_ttl ? LockDecision::kEndOfTime : *now,
+                                            options.reader_ts, grace_ms});
       self->Advance();
     });
   }

@@ -22,6 +22,7 @@ struct ResolveOptions {
   bool whole_region = false;
   // A feed or a backup, which leaves a transaction alone until long after its TTL.
   bool observer = false;
+  bool ignore_ttl = false;  // Ends live transactions too, as GC does.
 };
 
 // What the caller may do now.

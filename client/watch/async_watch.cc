@@ -13,6 +13,7 @@
 #include "client/watch/subscriptions.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "protocol/history_epoch.h"
 
 namespace tikv::client {
 namespace {
@@ -71,13 +72,8 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
     }
     context_.cluster->Timestamp(guard_([this](const absl::StatusOr<uint64_t>& now) {
       if (!now.ok()) return FinishStart(now.status());
-      if (options_.from > *now) {
-        return FinishStart(InvalidArgument("timestamp {} is in the future; the present is {}",
-                                           options_.from, *now));
-      }
-      consumed_ = delivered_ = options_.from != 0 ? options_.from : *now;
-      if (options_.gc_hold.empty()) return ReadWholeLog();
-      HoldGc([this](const absl::Status& held) { held.ok() ? ReadWholeLog() : FinishStart(held); });
+      context_.cluster->ReadChangeLog(
+          0, guard_([this, now](const auto& page) { OnFirstPage(page, *now); }));
     }));
   }
 
@@ -101,11 +97,24 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
  private:
   // ---- starting ----
 
-  void ReadWholeLog() {
-    context_.cluster->ReadChangeLog(0, guard_([this](const absl::StatusOr<ChangeLogPage>& page) {
-                                      if (page.ok()) log_.emplace(range_, consumed_, *page);
-                                      FinishStart(page.status());
-                                    }));
+  void OnFirstPage(const absl::StatusOr<ChangeLogPage>& page, uint64_t now) {
+    absl::Status status = page.ok() ? FixPosition(*page, now) : page.status();
+    if (!status.ok() || options_.gc_hold.empty()) return FinishStart(std::move(status));
+    HoldGc([this](const absl::Status& held) { FinishStart(held); });
+  }
+
+  absl::Status FixPosition(const ChangeLogPage& page, uint64_t now) {
+    const auto epoch = protocol::HistoryEpoch::Decode(page.history, context_.cluster->id());
+    epoch_ = epoch.id;
+    delivered_ = options_.from != 0 ? options_.from : now;
+    if (options_.from != 0 && !options_.snapshot) {  // A snapshot replaces what was seen before.
+      ASSIGN_OR_RETURN(delivered_, epoch.Resume(options_.epoch, options_.from));
+    }
+    if (delivered_ > now)
+      return InvalidArgument("timestamp {} is in the future; the present is {}", delivered_, now);
+    consumed_ = delivered_;
+    log_.emplace(range_, consumed_, page);
+    return absl::OkStatus();
   }
 
   void FinishStart(absl::Status status) {
@@ -151,8 +160,10 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
     if (!feed_) return ReadSnapshot();
     Events events = queue_->Take();
     if (!events.ok()) return OnFailure(events.status());
-    for (const WatchEvent& event : *events) {
-      if (event.kind == WatchEvent::Kind::kProgress) delivered_ = event.timestamp;
+    for (WatchEvent& event : *events) {
+      if (event.kind != WatchEvent::Kind::kProgress) continue;
+      delivered_ = event.timestamp;
+      event.epoch = epoch_;
     }
     Callback<Events> reader = events->empty() ? nullptr : std::exchange(reader_, nullptr);
     ControlFlow();
@@ -344,6 +355,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
   Callback<absl::Status> started_;
   Callback<Events> reader_;
   bool waking_ = false;
+  std::string epoch_;
   uint64_t delivered_ = 0;  // The last position given to the reader,
   uint64_t consumed_ = 0;   // and the last one that it has come back from.
 

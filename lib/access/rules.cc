@@ -51,7 +51,8 @@ constexpr Rule kRules[] = {
     {kAdmin, "/debugpb.Debug/", "Get ScanMvcc RaftLog GetRangeProperties CheckRegionConsistency"},
     {kAdminChange, "/debugpb.Debug/", "Compact ModifyTikvConfig"},
     {kMonitor, "/replicapb.Replicas/", "GetLeaderViews"},
-    {kAdmin, "/replicapb.Replicas/", "Check GetLockFreeRegions PatrolLocks RefreshSafePoints"},
+    {kAdmin, "/replicapb.Replicas/",
+     "Check GetLockFreeRegions PatrolLocks RefreshSafePoints WriteVersions"},
 
     // ---- Stores: the status port ----
     {kAnyone, "GET /", "status ready"},

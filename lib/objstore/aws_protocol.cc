@@ -57,6 +57,7 @@ absl::StatusCode Classify(int status, std::string_view code) {
       {"ExpiredToken", kUnauthenticated},
       {"IDPCommunicationError", kUnavailable},
       {"IncompleteBody", kUnavailable},
+      {"ConditionalRequestConflict", kUnavailable},
       {"InvalidObjectState", kFailedPrecondition},
       {"NoSuchBucket", kInvalidArgument},
       {"NoSuchUpload", kAborted},

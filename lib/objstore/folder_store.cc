@@ -3,6 +3,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
+#include "lib/env/posix/shared_folder.h"
 
 namespace tikv::objstore {
 namespace {
@@ -66,6 +67,15 @@ class FolderStore final : public ObjectStore {
     ASSIGN_OR_RETURN(const std::unique_ptr<ObjectWriter> writer, Create(name));
     RETURN_IF_ERROR(writer->Append(bytes));
     return writer->Commit();
+  }
+
+  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) override {
+    const std::string draft = fmt::format("{}.{}.tmp", name, Hex(encryption::SecureRandom(4)));
+    RETURN_IF_ERROR(Put(draft, bytes));
+    const std::string path = JoinPath(root_, name);
+    const absl::Status linked = LinkFile(JoinPath(root_, draft), path);
+    Remove(draft).IgnoreError();
+    return linked.ok() ? fs_->SyncDir(DirName(path)) : linked;
   }
 
   absl::Status Read(const std::string& name, Sink sink) override {

@@ -52,6 +52,9 @@ class ObjectStore {
 
   // For metadata, which must stay readable: the location's storage class does not apply.
   virtual absl::Status Put(const std::string& name, std::string_view bytes) = 0;
+  // The same, but AlreadyExists if there is such an object, which may be from a repeated attempt of
+  // this call.  Unimplemented if the server cannot do that.  Some ignore the condition instead.
+  virtual absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) = 0;
   absl::StatusOr<std::string> Get(const std::string& name, size_t max_bytes);
 };
 

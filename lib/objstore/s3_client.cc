@@ -46,6 +46,8 @@ absl::StatusOr<http::Response> S3Client::Call(const AwsRequest& request) {
   if (absl::IsUnauthenticated(error))
     return PermissionDenied("{}; the credentials have expired and cannot be renewed from here",
                             Message(error));
+  if (absl::IsAborted(error) && request.headers.contains("if-none-match"))
+    return absl::AlreadyExistsError(error.message());
   return absl::IsAborted(error) ? absl::UnavailableError(error.message()) : error;
 }
 

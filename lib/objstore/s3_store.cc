@@ -126,6 +126,14 @@ class S3Store final : public ObjectStore {
     return client_->Call(WithChecksum(request)).status();
   }
 
+  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) override {
+    RETURN_IF_ERROR(CheckName(name));
+    AwsRequest request{"PUT", prefix_ + name, {}, NewObjectHeaders(client_->settings(), ""), bytes};
+    request.headers["if-none-match"] = "*";
+    const absl::Status put = client_->Call(WithChecksum(request)).status();
+    return absl::IsInvalidArgument(put) ? absl::UnimplementedError(put.message()) : put;
+  }
+
   absl::Status Read(const std::string& name, Sink sink) override;
 
   absl::StatusOr<std::vector<Entry>> List(const std::string& folder) override {

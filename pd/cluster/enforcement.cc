@@ -18,6 +18,9 @@ void Enforcement::FollowKeyspaces(const LockedState& state) {
       if (deletion.purging) restrictions_.add_purged_keyspaces(id);
     }
   }
+  auto& closed = *restrictions_.mutable_closed_keyspaces();
+  for (const uint32_t id : state->keyspaces.ForgottenClosedIds()) closed.Add(id);
+  std::sort(closed.begin(), closed.end());
   UpdateDigest();
 }
 

@@ -60,6 +60,7 @@ absl::StatusOr<GcState::TxnAdvance> GcScopes::AdvanceTxn(uint32_t scope, uint64_
   const bool unified = scope == kNullKeyspace;
   if (!unified) transactions.merge(unified_.BarriersOfAllKeyspaces(now_s));
   ASSIGN_OR_RETURN(auto advance, StateOf(scope).AdvanceTxn(target, now_s, transactions));
+  highest_target_ = std::max(highest_target_, target);
   if (advance.new_point == advance.old_point) return advance;
   const std::string point = std::to_string(advance.new_point);
   ops->push_back(meta::Op::Put(
@@ -95,6 +96,7 @@ absl::StatusOr<GcState::ServiceUpdate> GcScopes::UpdateService(uint32_t scope,
   GcState& state = StateOf(scope);
   ASSIGN_OR_RETURN(auto update, state.UpdateService(id, ttl_s, safe_point, now_s));
   DropExpiredServices(scope, now_s, ops);
+  if (id == GcState::kGcWorker) highest_target_ = std::max(highest_target_, safe_point);
   if (!update.changed) return update;
   const std::string key = BarrierKey(scope, GcState::Barrier::kOfKeyspace, id);
   const auto kept = state.services().find(id);

@@ -46,6 +46,8 @@ class GcScopes {
   absl::StatusOr<GcScope> Find(const KeyspaceTable& keyspaces, uint32_t keyspace) const;
   std::vector<GcScope> All() const;  // The unified one first.
   uint64_t LowestGcSafePoint() const;
+  // The highest safe point that anybody has asked this leader for, whether it was held back or not.
+  uint64_t highest_target() const { return highest_target_; }
 
   // Does nothing if the scope exists.
   void AddScope(uint32_t keyspace) { of_keyspaces_[keyspace].RaiseTo(history_start_); }
@@ -82,6 +84,7 @@ class GcScopes {
   GcState unified_;
   std::map<uint32_t, GcState> of_keyspaces_;
   uint64_t history_start_;
+  uint64_t highest_target_ = 0;
   Runs runs_;  // Not persisted.
 };
 

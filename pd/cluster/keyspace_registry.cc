@@ -209,4 +209,10 @@ meta::Op KeyspaceRegistry::DeletionOp(uint32_t id) const {
       key, std::to_string(deletion->after_s) + (deletion->purging ? Keys::kPurging : ""));
 }
 
+void KeyspaceRegistry::KeepClosed(const LockedState& state, std::span<const uint32_t> ids) {
+  bool forgotten = false;
+  for (const uint32_t id : ids) forgotten |= keyspaces_.NoteClosedOnStore(id);
+  if (forgotten) enforcement_->FollowKeyspaces(state);
+}
+
 }  // namespace tikv::pd

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,8 @@ class KeyspaceRegistry {
   }
   // Creates those of keyspace.pre-alloc.  REQUIRES: the cluster is bootstrapped.
   void CreatePreallocated(const LockedState& state);
+  // Keeps those of a store's closed keyspaces closed that PD has forgotten.
+  void KeepClosed(const LockedState& state, std::span<const uint32_t> ids);
 
  private:
   void Change(absl::FunctionRef<absl::StatusOr<Keyspace>(const LockedState&, MetaOps*)> change,

@@ -40,6 +40,8 @@ void Tenants::Sync(const replicapb::TenantSyncRequest& request, Callback<SyncRes
 
 SyncResult Tenants::Answer(const LockedState& state, const replicapb::TenantSyncRequest& request) {
   if (parts_.leader.term() == 0) return Leadership::NotLeader();
+  const auto& closed = request.closed_keyspaces();
+  parts_.keyspaces.KeepClosed(state, {closed.data(), static_cast<size_t>(closed.size())});
   RETURN_IF_ERROR(parts_.enforcement.Confirm(state, request));
   if (request.has_table()) RETURN_IF_ERROR(parts_.access.Adopt(state, request.table()));
   replicapb::TenantSyncResponse response;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cctype>
 
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "pd/core/gc_config.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::pd {
 namespace {
@@ -12,13 +14,8 @@ namespace {
 constexpr char kDefaultKeyspace[] = "DEFAULT";
 constexpr char kDeleteAfterItem[] = "delete_after";
 
-// Four bytes in memcomparable form: padded with zeros to eight, then 0xFF minus the padding.
-std::string KeyspacePrefix(char mode, uint32_t id) {
-  const uint32_t prefix = (static_cast<uint32_t>(mode) << 24) + id;
-  std::string key(9, '\0');
-  for (int i = 0; i < 4; ++i) key[i] = static_cast<char>(prefix >> (24 - 8 * i));
-  key[8] = static_cast<char>(0xFF - 4);
-  return key;
+std::string KeyspaceBound(char mode, uint32_t id) {
+  return EncodeMemcomparable(protocol::KeyspacePrefix(mode, id));
 }
 
 absl::Status NoSuchKeyspace() { return NotFound("keyspace does not exist"); }
@@ -60,8 +57,8 @@ absl::Status ChangeKeyspaceConfig(const KeyspaceTable::ConfigChanges& changes, K
 }  // namespace
 
 std::array<std::string, 4> KeyspaceBounds(uint32_t id) {
-  return {KeyspacePrefix('r', id), KeyspacePrefix('r', id + 1), KeyspacePrefix('x', id),
-          KeyspacePrefix('x', id + 1)};
+  return {KeyspaceBound(protocol::kRawKeyMode, id), KeyspaceBound(protocol::kRawKeyMode, id + 1),
+          KeyspaceBound(protocol::kTxnKeyMode, id), KeyspaceBound(protocol::kTxnKeyMode, id + 1)};
 }
 
 absl::Status CheckKeyspaceName(std::string_view name) {
@@ -251,6 +248,18 @@ std::vector<Keyspace> KeyspaceTable::From(uint32_t first_id, size_t limit) const
 bool KeyspaceTable::IsDue(uint32_t id, int64_t now_s) const {
   const KeyspaceDeletion* deletion = DeletionOf(id);
   return deletion != nullptr && (deletion->purging || deletion->after_s <= now_s);
+}
+
+bool KeyspaceTable::NoteClosedOnStore(uint32_t id) {
+  constexpr size_t kMaxForgotten = 100'000;
+  return !purged_ids_.contains(id) && !ById(id).ok() && closed_on_stores_.size() < kMaxForgotten &&
+         closed_on_stores_.insert(id).second;
+}
+
+std::vector<uint32_t> KeyspaceTable::ForgottenClosedIds() const {
+  std::vector<uint32_t> ids(closed_on_stores_.begin(), closed_on_stores_.end());
+  std::erase_if(ids, [this](uint32_t id) { return purged_ids_.contains(id) || ById(id).ok(); });
+  return ids;
 }
 
 }  // namespace tikv::pd

@@ -86,6 +86,10 @@ class KeyspaceTable {
   bool WasPurged(const std::string& name) const { return purged_names_.contains(name); }
   // Of all that are not enabled, ascending.  Purged ones count, since clients may still use the id.
   std::vector<uint32_t> ClosedIds() const;
+  // A store keeps this keyspace closed.  True if that is news, because PD has lost its record.
+  bool NoteClosedOnStore(uint32_t id);
+  // Those of them that are still missing here, ascending.
+  std::vector<uint32_t> ForgottenClosedIds() const;
   // The highest that has been given out or reserved.
   uint32_t LastId() const;
 
@@ -105,6 +109,7 @@ class KeyspaceTable {
   std::map<std::string, uint32_t> id_by_name_;
   std::map<uint32_t, KeyspaceDeletion> deletions_;  // Only of archived keyspaces and tombstones.
   std::set<uint32_t> purged_ids_;
+  std::set<uint32_t> closed_on_stores_;  // Not persisted.
   std::set<std::string> purged_names_;
   FixedBounds bounds_;
   uint32_t reserved_ = 0;

@@ -5,13 +5,13 @@
 #include "lib/base/status.h"
 #include "pd/cluster/tidb_keys.h"
 #include "pd/tso/timestamp.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::pd {
 namespace {
 
 std::string TransactionalPrefix(uint32_t keyspace) {
-  return {'x', static_cast<char>(keyspace >> 16), static_cast<char>(keyspace >> 8),
-          static_cast<char>(keyspace)};
+  return protocol::KeyspacePrefix(protocol::kTxnKeyMode, keyspace);
 }
 
 }  // namespace

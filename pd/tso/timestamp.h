@@ -4,9 +4,11 @@
 #include <compare>
 #include <cstdint>
 
+#include "protocol/timestamp.h"
+
 namespace tikv::pd::tso {
 
-inline constexpr int kLogicalBits = 18;
+using protocol::kLogicalBits;
 inline constexpr int64_t kMaxLogical = int64_t{1} << kLogicalBits;
 
 // One timestamp; composed it is what clients compare and store.

@@ -119,7 +119,9 @@ absl::Status BackupJob::Configure() {
         flags_.skip_txn_values && cf == engine::Cf::kDefault && deps_.api == ApiVersion::kV1;
     raw_.seen = deps_.key_kinds;
     flags_.refuse_raw_keys = false;
-    raw_.now_seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
+    raw_.now_seconds = flags_.expiry_horizon != 0
+                           ? flags_.expiry_horizon
+                           : static_cast<uint64_t>(deps_.clock->Wall().seconds());
     // V1 is also what a client sends that knows of no versions.
     if (request_.dst_api_version() == kvrpcpb::V2) raw_.wanted = ApiVersion::kV2;
     if (request_.dst_api_version() == kvrpcpb::V1 ||

@@ -25,7 +25,7 @@ struct BackupDependencies {
   TxnStorage* transactions = nullptr;
   const ExternalStorage* storage = nullptr;
   Clock* clock = nullptr;
-  Threads* threads = nullptr;
+  tikv::Threads* threads = nullptr;
   std::string redaction;  // security.redact-info-log.  It applies to errors, which are logged too.
   std::function<uint64_t()> max_file_bytes;
   SeenKeyKinds* key_kinds = nullptr;  // May be null.
@@ -38,6 +38,7 @@ struct BackupFlags {
   bool allow_default_family = false;  // An exception from that.
   bool skip_txn_values = false;
   bool find_lookalikes = false;
+  uint64_t expiry_horizon = 0;  // 0: now.
 };
 
 // Covers the parts of the requested ranges that this store leads.  The client asks all stores, and

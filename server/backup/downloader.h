@@ -19,7 +19,7 @@ struct DownloaderDependencies {
   StagingArea* staging = nullptr;
   RegionAdmin* regions = nullptr;
   Clock* clock = nullptr;
-  Threads* threads = nullptr;
+  tikv::Threads* threads = nullptr;
   std::function<bool()> disk_full;
 };
 

@@ -26,7 +26,7 @@ std::optional<cdcpb::Error> CheckReplica(const Subscription& s, const RegionDeta
     *error.mutable_epoch_not_match()->add_current_regions() = state.region();
     return error;
   }
-  if (protocol::IsStandbyFence(state.region().flashback_start_ts())) {
+  if (protocol::FenceOf(state.region()) == protocol::FenceKind::kStandby) {
     return Refused("the cluster is a standby, which has no change feed");
   }
   if (!s.leader_only || replica.is_leader) return std::nullopt;

@@ -11,6 +11,8 @@
 //   01 05                          highest cluster format that PD has told this store (decimal)
 //   01 06                          vote delay that a restart must keep, in milliseconds (BE8)
 //   01 08                          copy of PD's access table (replicapb.AccessTable)
+//   01 09                          GC safe points: unified, then pairs of keyspace and point (BE8)
+//   01 0a                          keyspaces that are closed (replicapb.Restrictions)
 // Raft entries and hard states are not here but in lib/raftlog.
 #pragma once
 
@@ -44,6 +46,8 @@ inline constexpr std::string_view kClusterFormatKey{"\x01\x05", 2};
 inline constexpr std::string_view kVoteDelayKey{"\x01\x06", 2};
 inline constexpr std::string_view kStartCountKey{"\x01\x07", 2};
 inline constexpr std::string_view kAccessTableKey{"\x01\x08", 2};
+inline constexpr std::string_view kSafePointsKey{"\x01\x09", 2};
+inline constexpr std::string_view kClosedKeyspacesKey{"\x01\x0a", 2};
 std::string ApplyStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);
 // [first, last) holds all RegionStateKeys.

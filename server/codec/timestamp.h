@@ -5,13 +5,14 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/timestamp.h"
+
 namespace tikv::server {
 
 // As the time of a read: the newest there is.
 inline constexpr uint64_t kMaxTimestamp = UINT64_MAX;
 inline constexpr size_t kTimestampBytes = 8;
-// Milliseconds since 1970, above 18 bits of a counter.
-constexpr uint64_t PhysicalMs(uint64_t ts) { return ts >> 18; }
+using protocol::PhysicalMs;
 
 // Timestamps follow a key inverted, big endian: newest first.
 void AppendTimestamp(std::string* out, uint64_t ts);

@@ -7,8 +7,10 @@
 #include "lib/base/status.h"
 #include "lib/http/router.h"
 #include "proto/raft_serverpb.pb.h"
+#include "protocol/keyspace.h"
 #include "server/codec/keys.h"
 #include "server/control/format_tracker.h"
+#include "server/control/saved_safe_points.h"
 #include "server/storage/mvcc/version_summary.h"
 #include "server/storage/txn/txn_storage.h"
 #include "server/tenants/tenant_sync.h"
@@ -60,7 +62,6 @@ absl::Status RaiseToStoredTimestamps(const engine::Reader& engine, uint64_t* ts)
   return writes->status();
 }
 
-// Under API V2 a key begins with 'r' or 'x', and three bytes of its keyspace's id.
 absl::Status RaiseToStoredKeyspaces(const engine::Reader& engine, uint32_t* id) {
   for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kLock, engine::Cf::kWrite}) {
     for (const auto& [first, end] : {std::pair("r", "s"), std::pair("x", "y")}) {
@@ -68,10 +69,7 @@ absl::Status RaiseToStoredKeyspaces(const engine::Reader& engine, uint32_t* id) 
       it->SeekToLast();
       RETURN_IF_ERROR(it->status());
       if (!it->Valid()) continue;
-      uint32_t last = 0;
-      for (const unsigned char byte : StripDataPrefix(it->key()).substr(1, 3))
-        last = last << 8 | byte;
-      *id = std::max(*id, last);
+      *id = std::max(*id, protocol::KeyspaceOf(StripDataPrefix(it->key())).value_or(0));
     }
   }
   return absl::OkStatus();
@@ -103,12 +101,12 @@ absl::StatusOr<protocol::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& en
   protocol::RecoveryInfo info{.cluster_id = ident.cluster_id(),
                               .store_id = ident.store_id(),
                               .max_id = ident.store_id(),
-                              .max_ts = static_cast<uint64_t>(now.millis()) << 18};
-  if (running != nullptr) {
-    // The new PD has one for all keyspaces.
-    info.gc_safe_point = running->safe_points().current()->In("", "").lowest;
-    info.max_ts = std::max({info.max_ts, running->max_ts(), info.gc_safe_point});
-  }
+                              .max_ts = static_cast<uint64_t>(now.millis())
+                                        << protocol::kLogicalBits};
+  ASSIGN_OR_RETURN(const SafePoints points, ReadSavedSafePoints(engine));
+  info.gc_safe_point = points.In("", "").lowest;  // The new PD has one for all keyspaces.
+  info.max_ts = std::max(
+      {info.max_ts, running != nullptr ? running->max_ts() : 0, points.In("", "").highest});
   ASSIGN_OR_RETURN(info.cluster_format, ReadRecordedFormat(engine));
   ASSIGN_OR_RETURN(const protocol::AccessTable table, ReadAccessTable(engine));
   info.access_mode = table.mode();

@@ -5,8 +5,11 @@
 #include <vector>
 
 #include "lib/base/bytes.h"
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
+#include "server/codec/records.h"
+#include "server/codec/timestamp.h"
 
 namespace tikv::server {
 namespace {
@@ -120,6 +123,33 @@ absl::StatusOr<WriteCommand> BuildTables(std::span<const std::string> chunks,
     }
   }
   return tables.Finish();
+}
+
+absl::Status ImportedVersion::Check() const {
+  if (commit_ts != 0 && commit_ts != kMaxTimestamp && commit_ts >= start_ts)
+    return absl::OkStatus();
+  return InvalidArgument("invalid commit_ts {}", commit_ts);
+}
+
+std::string ImportedVersion::RecordKey() const {
+  std::string stored = EncodeMemcomparable(key);
+  AppendTimestamp(&stored, commit_ts);
+  return stored;
+}
+
+void ImportedVersion::AppendTo(std::string* chunk, std::string_view record_key) const {
+  WriteRecord write;
+  write.type = value ? RecordType::kPut : RecordType::kDelete;
+  write.start_ts = start_ts;
+  write.txn_source = txn_source;
+  if (value && value->size() > kMaxShortValue) {
+    std::string value_key(record_key.substr(0, record_key.size() - kTimestampBytes));
+    AppendTimestamp(&value_key, start_ts);
+    AppendChange(chunk, engine::Cf::kDefault, value_key, value);
+  } else if (value) {
+    write.short_value = *value;
+  }
+  AppendChange(chunk, engine::Cf::kWrite, record_key, write.Encode());
 }
 
 }  // namespace tikv::server

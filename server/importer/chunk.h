@@ -37,4 +37,18 @@ using TableFactory =
 absl::StatusOr<WriteCommand> BuildTables(std::span<const std::string> chunks,
                                          const TableFactory& new_table);
 
+// One committed version of a plain key.
+struct ImportedVersion {
+  absl::Status Check() const;
+  std::string RecordKey() const;
+  // Appends its long value, if it has one, and its write record.
+  void AppendTo(std::string* chunk, std::string_view record_key) const;
+
+  std::string_view key;
+  std::optional<std::string_view> value;  // nullopt: a deletion.
+  uint64_t start_ts = 0;
+  uint64_t commit_ts = 0;
+  uint64_t txn_source = 0;  // As in kvrpcpb.Context.
+};
+
 }  // namespace tikv::server

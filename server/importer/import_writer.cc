@@ -50,41 +50,26 @@ absl::Status ImportWriter::AddStored(engine::Cf cf, std::string_view key, std::s
   return absl::OkStatus();
 }
 
-absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch) {
+absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch, uint64_t txn_source) {
   const auto versions = ExtensionOf<replicapb::VersionFields>(batch);
   const bool versioned = !versions.commit_ts().empty();
   if (versioned && (versions.commit_ts_size() != batch.pairs_size() ||
                     versions.start_ts_size() != batch.pairs_size()))
     return InvalidArgument("a batch with versions needs two timestamps for each pair");
   meta_.set_cf_name(std::string(engine::CfName(engine::Cf::kWrite)));
-  std::string key;
+  std::string changes;
   for (int i = 0; i < batch.pairs_size(); ++i) {
     const import_sstpb::Pair& pair = batch.pairs(i);
     const uint64_t ts = versioned ? versions.commit_ts(i) : batch.commit_ts();
-    const uint64_t start_ts = versioned ? versions.start_ts(i) : ts;
-    if (ts == 0 || ts == kMaxTimestamp || ts < start_ts)
-      return InvalidArgument("invalid commit_ts {}", ts);
-    key.clear();
-    AppendMemcomparable(&key, pair.key());
-    AppendTimestamp(&key, ts);
-
-    const bool put = pair.op() == import_sstpb::Pair::Put;
-    const bool long_value = put && pair.value().size() > kMaxShortValue;
-    WriteRecord write;
-    write.type = put ? RecordType::kPut : RecordType::kDelete;
-    write.start_ts = start_ts;
-    if (put && !long_value) write.short_value = pair.value();
-    const std::string record = write.Encode();
-
-    size_t bytes = key.size() + record.size() + kChangeOverhead;
-    if (long_value) bytes += key.size() + pair.value().size() + kChangeOverhead;
-    RETURN_IF_ERROR(BeginPair(pair, key, bytes));
-    if (long_value) {
-      std::string value_key = key.substr(0, key.size() - kTimestampBytes);
-      AppendTimestamp(&value_key, start_ts);
-      AppendChange(&chunk_, engine::Cf::kDefault, value_key, pair.value());
-    }
-    AppendChange(&chunk_, engine::Cf::kWrite, key, record);
+    ImportedVersion version{pair.key(), std::nullopt, versioned ? versions.start_ts(i) : ts, ts,
+                            txn_source};
+    if (pair.op() == import_sstpb::Pair::Put) version.value = pair.value();
+    RETURN_IF_ERROR(version.Check());
+    const std::string key = version.RecordKey();
+    changes.clear();
+    version.AppendTo(&changes, key);
+    RETURN_IF_ERROR(BeginPair(pair, key, changes.size() + 2 * kChangeOverhead));
+    chunk_ += changes;
   }
   return absl::OkStatus();
 }

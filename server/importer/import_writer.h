@@ -41,7 +41,7 @@ class ImportWriter {
       : meta_(std::move(meta)), file_(std::move(file)), options_(options) {}
 
   // Stages versions that started and committed at the batch's commit_ts.
-  absl::Status Add(const import_sstpb::WriteBatch& batch);
+  absl::Status Add(const import_sstpb::WriteBatch& batch, uint64_t txn_source = 0);
   // Stages raw pairs, whose TTL counts from `now`.
   absl::Status Add(const import_sstpb::RawWriteBatch& batch, WallTime now);
 

@@ -7,6 +7,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/memcomparable.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::server {
 namespace {
@@ -85,8 +86,7 @@ std::vector<LoadSplit> LoadSplitter::OnRound(std::span<const LoadSample> samples
 void LoadSplitter::Remember(const std::vector<const LoadSample*>& round,
                             const LoadSplitOptions& options, History* history) const {
   // Under API V2 a shorter key would cut through the prefix that names a keyspace.
-  constexpr size_t kKeyspacePrefixBytes = 4;
-  const size_t min_key_bytes = encode_raw_keys_ ? kKeyspacePrefixBytes : 1;
+  const size_t min_key_bytes = encode_raw_keys_ ? protocol::kKeyspacePrefixBytes : 1;
   std::vector<const LoadSample*> keyed = round;
   std::erase_if(keyed, [&](const LoadSample* s) { return s->first_key.size() < min_key_bytes; });
 

@@ -2,6 +2,8 @@
 
 #include <functional>
 
+#include "server/control/saved_safe_points.h"
+
 namespace tikv::server {
 
 Transactions::Transactions(const TransactionsDependencies& deps)
@@ -10,8 +12,9 @@ Transactions::Transactions(const TransactionsDependencies& deps)
           std::bind_front(&PdClient::Tso, deps.pd),
           [this](const deadlock::DeadlockRequest& request) { detector.Tell(request); },
           deps.cluster_format,
-          SafePointsFromPd(std::bind_front(&PdClient::GetGcStates, deps.pd),
-                           deps.api == ApiVersion::kV2),
+          WithSavedSafePoints(SafePointsFromPd(std::bind_front(&PdClient::GetGcStates, deps.pd),
+                                               deps.api == ApiVersion::kV2),
+                              deps.engine),
           [this](RegionId region, PeerId peer) { return resolver.ClosedTs(region, peer); },
           std::bind_front(&RequestGate::HasLookalikes, deps.gate)}),
       detector(deps.pd, deps.streams, deps.clock, deps.strand,

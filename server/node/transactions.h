@@ -26,7 +26,7 @@ struct TransactionsDependencies {
   metrics::Registry* metrics = nullptr;
   log::Logger log;
   StoreId store;
-  const engine::KvEngine* engine = nullptr;
+  engine::KvEngine* engine = nullptr;
   Executor* resolver_strand = nullptr;  // May wait for the disk.
   std::function<int()> cluster_format;  // As in TxnDependencies.
   ApiVersion api = ApiVersion::kV1;

@@ -160,13 +160,18 @@ RegionError RegionError::DiskFull(const std::vector<uint64_t>& stores, std::stri
   return e;
 }
 
-RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts) {
+RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts,
+                                             protocol::FenceKind fence) {
   RegionError e = FromMessage(fmt::format("region {} is in the flashback progress with start_ts {}",
                                           region.value, start_ts));
-  if (protocol::IsStandbyFence(start_ts)) {
+  if (fence == protocol::FenceKind::kStandby) {
     e.error_->set_message(
         fmt::format("region {} is closed: the cluster is a standby", region.value));
-  } else if (protocol::IsRestoreFence(start_ts)) {
+  } else if (fence == protocol::FenceKind::kReadOnly) {
+    e.error_->set_message(fmt::format(
+        "region {} is read-only: a standby is taking this cluster's place, or has taken it",
+        region.value));
+  } else if (fence == protocol::FenceKind::kRestore) {
     e.error_->set_message(
         fmt::format("region {} is closed: a restore into this range is unfinished", region.value));
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/strong_id.h"
+#include "protocol/fence.h"
 
 namespace errorpb {
 class Error;
@@ -57,7 +58,8 @@ class RegionError {
   static RegionError DataIsNotReady(RegionId region, PeerId peer, uint64_t safe_ts);
   static RegionError RegionNotInitialized(RegionId region);
   static RegionError Merging(RegionId region);
-  static RegionError FlashbackInProgress(RegionId region, uint64_t start_ts);
+  static RegionError FlashbackInProgress(RegionId region, uint64_t start_ts,
+                                         protocol::FenceKind fence);
   static RegionError FlashbackNotPrepared(RegionId region);
   static RegionError DiskFull(const std::vector<uint64_t>& stores, std::string reason);
 

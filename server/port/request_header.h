@@ -12,6 +12,7 @@
 
 #include "lib/base/strong_id.h"
 #include "lib/env/clock.h"
+#include "protocol/fence.h"
 
 namespace tikv::server {
 
@@ -94,8 +95,10 @@ struct RequestHeader {
   uint64_t closed_ts = 0;   // Of this replica (server/resolved_ts).
   uint64_t read_ts = 0;     // Of a read that a follower could serve; else 0.
   // Not 0: it is a step of the flashback with this start timestamp, or of the restore whose fence
-  // has this token (protocol/backup.h).
+  // has this token (protocol/fence.h).
   uint64_t flashback_ts = 0;
+  protocol::FenceKind fence_kind =
+      protocol::FenceKind::kNone;     // That it sets or lifts, if declared.
   bool passes_restore_fence = false;  // Whatever its token.
   bool passes_standby_fence = false;  // It concerns only versions up to the standby's position.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once

@@ -1,7 +1,7 @@
 tikv_library(NAME server_service
   SOURCES backup_service.cc change_data_service.cc bulk_metrics.cc batch_refusal.cc batch_replies.cc batch_stream.cc call_recorder.cc raw_commands.cc request_gate.cc tikv_service.cc debug_service.cc
     health_service.cc import_service.cc status_service.cc symbols.cc deadlock_service.cc destroy_range.cc safe_ts_service.cc scan_mvcc.cc txn_commands.cc
-    load_sampling.cc tenant_calls.cc
+    load_sampling.cc tenant_calls.cc write_versions.cc
   DEPS server_admission server_backup server_cdc server_coprocessor server_importer server_storage_raw server_storage_txn server_port server_codec lib_rpc lib_http lib_log lib_metrics lib_engine lib_env proto
     server_load server_tenants server_resolved_ts absl::symbolize
   PCH proto)

@@ -116,11 +116,13 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
     const rpc::CallContext call = out_.context();
     const auto refusal = call.Find(protocol::kRefuseRawKeysHeader);
     const auto skip = call.Find(protocol::kSkipTxnValuesHeader);
-    const BackupFlags options{.all_versions = call.Find(protocol::kAllVersionsHeader).has_value(),
-                              .refuse_raw_keys = refusal.has_value(),
-                              .allow_default_family = refusal == protocol::kOtherFamilies,
-                              .skip_txn_values = skip.has_value(),
-                              .find_lookalikes = skip == protocol::kFindLookalikes};
+    const BackupFlags options{
+        .all_versions = call.Find(protocol::kAllVersionsHeader).has_value(),
+        .refuse_raw_keys = refusal.has_value(),
+        .allow_default_family = refusal == protocol::kOtherFamilies,
+        .skip_txn_values = skip.has_value(),
+        .find_lookalikes = skip == protocol::kFindLookalikes,
+        .expiry_horizon = LeadingNumber(call.Find(protocol::kExpiryHorizonHeader).value_or(""))};
     ASSIGN_OR_RETURN(
         auto job, BackupJob::Create(&state_->jobs, request, options, state_->CancelCheckOf(call)));
     const auto stream =

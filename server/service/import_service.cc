@@ -16,6 +16,7 @@
 #include "server/importer/duplicate_scanner.h"
 #include "server/importer/importer.h"
 #include "server/service/restore_fence.h"
+#include "server/service/write_versions.h"
 
 namespace tikv::server {
 namespace {
@@ -66,6 +67,7 @@ class ImportUpload {
     Request request;
     RETURN_IF_ERROR(rpc::ParseMessage(message, method(), &request));
     RETURN_IF_ERROR(deps_->gate->CheckCluster(request.context()));
+    txn_source_ |= request.context().txn_source();
     if (writer_ == nullptr && request.has_meta()) return Begin(request.meta());
     if (writer_ == nullptr || !request.has_batch()) {
       return InvalidArgument("a {} stream must be one meta followed by batches", method());
@@ -110,7 +112,7 @@ class ImportUpload {
       const std::string_view key = pair.key();
       RETURN_IF_ERROR(ImportRefusal(deps_->gate->CheckTxn(method(), api_, {&key, 1})));
     }
-    return writer_->Add(batch);
+    return writer_->Add(batch, txn_source_);
   }
 
   absl::Status AddBatch(const sst::RawWriteBatch& batch) {
@@ -127,6 +129,7 @@ class ImportUpload {
   std::unique_ptr<ImportWriter> writer_;
   RegionId region_;
   uint64_t version_ = 0;
+  uint64_t txn_source_ = 0;
   size_t unchecked_bytes_ = 0;
 };
 
@@ -445,6 +448,7 @@ void RegisterImportService(rpc::Server* server, ImportServiceDependencies depend
   AddImportDataCalls(server, deps);
   AddImportControlCalls(server, deps->importer);
   AddUnsupportedImportCalls(server);
+  RegisterWriteVersions(server, deps->gate, deps->engine);
 }
 
 }  // namespace tikv::server

@@ -5,21 +5,20 @@
 
 #include "lib/base/boundaries.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 #include "server/codec/timestamp.h"
 
 namespace tikv::server {
 namespace {
 
-constexpr char kRawPrefix = 'r';
 constexpr std::string_view kRawEnd = "s";  // The first key after all raw keys.
-constexpr size_t kKeyspacePrefixBytes = 4;
 
 bool IsRawKeyV2(std::string_view key) {
-  return key.size() >= kKeyspacePrefixBytes && key.front() == kRawPrefix;
+  return key.size() >= protocol::kKeyspacePrefixBytes && key.front() == protocol::kRawKeyMode;
 }
 
 bool IsTxnKeyV2(std::string_view key) {
-  return key.size() >= kKeyspacePrefixBytes && key.front() == 'x';
+  return key.size() >= protocol::kKeyspacePrefixBytes && key.front() == protocol::kTxnKeyMode;
 }
 
 bool IsTidbKey(std::string_view key) { return key.starts_with('m') || key.starts_with('t'); }
@@ -76,7 +75,7 @@ StorageError RequestGate::CheckRawRange(std::string_view command, std::string_vi
                                         std::string_view end) const {
   if (storage_ != ApiVersion::kV2) return {};
   for (std::string_view bound : {start, end}) {
-    if (bound.starts_with(kRawPrefix) || bound == kRawEnd) continue;
+    if (bound.starts_with(protocol::kRawKeyMode) || bound == kRawEnd) continue;
     return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), bound);
   }
   return {};
@@ -98,7 +97,7 @@ StorageError RequestGate::CheckTxn(std::string_view command, const kvrpcpb::Cont
 StorageError RequestGate::CheckTxnRange(std::string_view command, std::string_view start,
                                         std::string_view end) const {
   const bool beside_raw =
-      start >= kRawEnd || (!end.empty() && end <= std::string_view(&kRawPrefix, 1));
+      start >= kRawEnd || (!end.empty() && end <= std::string_view(&protocol::kRawKeyMode, 1));
   if (storage_ == ApiVersion::kV1 || (storage_ == ApiVersion::kV2 && beside_raw)) return {};
   return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), start);
 }

@@ -13,7 +13,7 @@ namespace tikv::server {
 inline absl::StatusOr<uint64_t> RestoreFenceOf(const rpc::CallContext& call) {
   const std::optional<std::string_view> text = call.Find(protocol::kRestoreFenceHeader);
   uint64_t token = 0;
-  if (!text || (absl::SimpleAtoi(std::string(*text), &token) && protocol::IsRestoreFence(token)))
+  if (!text || (absl::SimpleAtoi(std::string(*text), &token) && protocol::IsFenceToken(token)))
     return token;
   return InvalidArgument("{} must be a decimal number of 64 bits with the top bit set",
                          protocol::kRestoreFenceHeader);

@@ -138,7 +138,7 @@ void AddEffects(const Request& request, RequestScope* scope) {
   } else if constexpr (kIsOneOf<Request, PrepareFlashbackToVersionRequest,
                                 FlashbackToVersionRequest>) {
     scope->admin_only = true;
-    if (protocol::IsRestoreFence(request.start_ts())) scope->when_closed = WhenClosed::kServeAdmins;
+    if (protocol::IsFenceToken(request.start_ts())) scope->when_closed = WhenClosed::kServeAdmins;
   }
 }
 

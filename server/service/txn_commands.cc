@@ -33,7 +33,7 @@ DeleteRangeDone AfterReport(const RangeChangeLog* changes, RangeChangeLog::Entry
 StorageError TxnCommands::Check(std::string_view name, const kvrpcpb::Context& context,
                                 const Plan& plan) const {
   // A fence is about its region, whatever kind of data that holds.
-  if (plan.flashback && protocol::IsRestoreFence(plan.flashback->start_ts)) return {};
+  if (plan.flashback && protocol::IsFenceToken(plan.flashback->start_ts)) return {};
   // A collector of garbage without a keyspace resolves the locks of all keyspaces.
   const std::span<const std::string_view> keys = plan.keys;
   StorageError error =

@@ -8,6 +8,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::server {
 namespace {
@@ -160,11 +161,8 @@ TenantVerdict TenantGate::CheckKeys(const RequestScope& scope) const {
 }
 
 absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_view key) const {
-  if (closed_ == nullptr || !deps_.api_v2 || key.size() < 4 || (key[0] != 'r' && key[0] != 'x')) {
-    return absl::OkStatus();
-  }
-  uint32_t id = 0;
-  for (const char byte : key.substr(1, 3)) id = id << 8 | static_cast<uint8_t>(byte);
+  if (closed_ == nullptr || !deps_.api_v2) return absl::OkStatus();
+  const uint32_t id = protocol::KeyspaceOf(key).value_or(UINT32_MAX);
   if (!std::ranges::binary_search(closed_->all, id)) return absl::OkStatus();
   const bool for_admins = scope.when_closed == WhenClosed::kServeAdmins ||
                           (scope.when_closed == WhenClosed::kServePurge &&

@@ -23,6 +23,10 @@ absl::StatusOr<protocol::AccessTable> ReadAccessTable(const engine::Reader& engi
 absl::Status TenantSync::Load() {
   ASSIGN_OR_RETURN(table_, ReadAccessTable(*deps_.engine));
   saved_version_ = table_.version();
+  RETURN_IF_ERROR(
+      deps_.engine->Get(engine::Cf::kRaft, kClosedKeyspacesKey, &saved_closed_).status());
+  if (!restrictions_.ParseFromString(saved_closed_))
+    return DataLoss("the store's list of closed keyspaces is damaged");
   reported_ = deps_.clock->Now();
   deps_.table->Set(table_, restrictions_);
   deps_.authorizer->SetTable(table_);
@@ -34,6 +38,7 @@ void TenantSync::Sync(Callback<absl::Status> done) {
   replicapb::TenantSyncRequest request;
   request.set_table_version(table_.version());
   request.set_restrictions_digest(restrictions_digest_);
+  *request.mutable_closed_keyspaces() = restrictions_.closed_keyspaces();
   if (pd_is_behind_) *request.mutable_table() = table_;
   request.set_elapsed_ms(
       static_cast<uint32_t>((now - std::exchange(reported_, now)) / std::chrono::milliseconds(1)));
@@ -73,6 +78,7 @@ void TenantSync::Apply(const replicapb::TenantSyncResponse& response) {
   }
   if (!newly_closed.empty()) EndFeedsOf(newly_closed);
   if (table_.version() > kPlaceholderVersion && table_.version() != saved_version_) Save();
+  SaveClosedKeyspaces();
 }
 
 // A feed is checked only when it subscribes.  Those of a tenant's other keyspaces subscribe again.
@@ -92,6 +98,20 @@ void TenantSync::Save() {
     return;
   }
   saved_version_ = table_.version();
+}
+
+void TenantSync::SaveClosedKeyspaces() {
+  replicapb::Restrictions closed;
+  *closed.mutable_closed_keyspaces() = restrictions_.closed_keyspaces();
+  std::string bytes = closed.SerializeAsString();
+  if (bytes == saved_closed_) return;
+  engine::WriteBatch batch;
+  batch.Put(engine::Cf::kRaft, kClosedKeyspacesKey, bytes);
+  if (const absl::Status s = deps_.engine->Write(&batch, {.sync = true}); !s.ok()) {
+    LOG_WARN(deps_.log, "cannot save the list of closed keyspaces, trying again", {"error", s});
+    return;
+  }
+  saved_closed_ = std::move(bytes);
 }
 
 }  // namespace tikv::server

@@ -50,10 +50,12 @@ class TenantSync {
   void Apply(const replicapb::TenantSyncResponse& response);
   void EndFeedsOf(const std::vector<uint32_t>& keyspaces);  // REQUIRES: they ascend.
   void Save();
+  void SaveClosedKeyspaces();
 
   const TenantSyncDependencies deps_;
   protocol::AccessTable table_;
   uint64_t saved_version_ = 0;
+  std::string saved_closed_;  // The record under kClosedKeyspacesKey.
   bool pd_is_behind_ = false;
   replicapb::Restrictions restrictions_;
   uint64_t restrictions_digest_ = 0;

@@ -44,5 +44,16 @@ TEST(TenantSync, KeepsItsTableOverARestartAndOffersItToAPdWithoutOne) {
   EXPECT_FALSE(store.authorizer.enabled());
 }
 
+TEST(TenantSync, TellsPdOfClosedKeyspacesAfterARestart) {
+  const auto engine = engine::NewMemEngine(nullptr);
+  SyncedStore before(engine.get());
+  before.reply.mutable_restrictions()->add_closed_keyspaces(7);
+  before.Hears(0, protocol::AccessTable::OFF);
+  SyncedStore after(engine.get());
+  after.Hears(0, protocol::AccessTable::OFF);
+  ASSERT_EQ(after.sent.closed_keyspaces_size(), 1);
+  EXPECT_EQ(after.sent.closed_keyspaces(0), 7U);
+}
+
 }  // namespace
 }  // namespace tikv::server

@@ -25,7 +25,7 @@ absl::StatusOr<std::optional<Retention>> RetentionOf(const BackupCommand& comman
 
 // Ids and timestamps are strings, because many JSON readers would round them.
 Json SummaryOf(const Manifest& backup) {
-  Json out = {{"cluster_id", std::to_string(backup.cluster_id)},
+  Json out = {{"cluster_id", std::to_string(backup.Primary())},
               {"name", backup.name},
               {"type", backup.incremental() ? "incremental" : "full"},
               {"requested", backup.requested},
@@ -54,10 +54,13 @@ std::string StateOf(const Catalog& catalog, const Manifest& backup) {
 }
 
 void ListCatalog(const Catalog& catalog, Json* backups, Json* windows) {
-  const std::string id = std::to_string(catalog.cluster_id);
+  const std::string id = std::to_string(
+      catalog.succession.PrimaryOf(catalog.succession.generation(), catalog.cluster_id));
   for (const Manifest* backup : catalog.ByTime()) {
     backups->emplace_back(SummaryOf(*backup))["state"] = StateOf(catalog, *backup);
   }
+  for (const auto& [name, backup] : catalog.abandoned)
+    backups->emplace_back(SummaryOf(backup))["state"] = "superseded by a promotion";
   for (const auto& [name, backup] : catalog.unfinished)
     backups->emplace_back(SummaryOf(backup))["state"] = "unfinished";
   for (const auto& [name, why] : catalog.damaged)
@@ -175,9 +178,9 @@ absl::StatusOr<std::string> RunBackupVerify(const Common& common, const BackupCo
   std::string text = fmt::format("Backup {} and all that it needs are intact ({}).\n",
                                  point.chain.back()->name, HumanBytes(size));
   if (source.log_ts != 0) {
-    ASSIGN_OR_RETURN(
-        const LogPiece log,
-        LogReader(&*work.repository, catalog.cluster_id).ReadNotes(point.ts, source.log_ts));
+    ASSIGN_OR_RETURN(const LogPiece log,
+                     LogReader(&*work.repository, catalog.cluster_id, source.generation)
+                         .ReadNotes(point.ts, source.log_ts));
     for (const RangeNote& note : log.ranges)
       RETURN_IF_ERROR(work.repository->Verify(note.copy, &work.progress));
     out["log_until"] = TimeText(source.log_ts);

@@ -18,6 +18,7 @@ struct BackupCommand {
   bool send_credentials = true;
   std::string retry_for = "2m";
   std::string rate_limit;
+  std::string memory_limit = "512MiB";
 
   // Which backups.
   std::string name;
@@ -46,7 +47,14 @@ struct BackupCommand {
   std::string spill_dir = "/tmp";
   bool stop = false;
 
-  bool detach = false;  // promote
+  std::string spill_limit = "16GiB";
+
+  // standby
+  bool reload = false;
+  bool detach = false;
+  bool accept_loss = false;
+  bool planned = false;
+  std::string max_pause = "10s";
 
   // restore
   std::string keyspace, to_keyspace;

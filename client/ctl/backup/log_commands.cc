@@ -29,7 +29,11 @@ absl::StatusOr<nlohmann::json> ReadPosition(const Common& common, const char* na
 absl::StatusOr<StandbyOptions> StandbyOptionsOf(const BackupCommand& command) {
   StandbyOptions options{.cluster_id = command.cluster_id,
                          .without_access = command.without_access,
-                         .detach = command.detach};
+                         .reload = command.reload};
+  if (command.planned) options.mode = PromotionMode::kSwitchover;
+  if (command.accept_loss) options.mode = PromotionMode::kAcceptLoss;
+  if (command.detach) options.mode = PromotionMode::kDetach;
+  ASSIGN_OR_RETURN(options.max_pause, DurationOption("--max-pause", command.max_pause));
   ASSIGN_OR_RETURN(options.rate_limit, RateOf(command));
   return options;
 }
@@ -53,6 +57,7 @@ absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCo
   options.backup.kind = BackupOptions::Kind::kIncremental;
   ASSIGN_OR_RETURN(options.interval, DurationOption("--interval", command.interval));
   ASSIGN_OR_RETURN(options.keep_log, DurationOption("--keep-log", command.keep_log));
+  ASSIGN_OR_RETURN(options.spill_bytes, SizeOption("--spill-limit", command.spill_limit, 1 << 20));
   if (options.interval > options.backup.hold_gc / 64)
     return InvalidArgument("--hold-gc must be at least 64 times --interval");
   Workspace work;
@@ -61,17 +66,23 @@ absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCo
   RETURN_IF_ERROR(work.Open(command));
   ASSIGN_OR_RETURN(const auto cluster, ConnectTo(common, command));
   ExitOnSignals();
-  return FollowCluster(cluster.get(), &*work.repository, options, &work.progress);
+  return Replicate(cluster.get(), &*work.repository, options, &work.progress);
 }
 
 absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCommand&) {
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
   if (common.json()) return Indented(log);
-  return fmt::format("The log has {}.\n{}", PositionText(log),
-                     MemberOf(log, "lacks_raw_keys") == true
-                         ? "It has no raw keys: those are only in the backups.\n"
-                         : "");
+  const auto backed_up = [&](const char* kind) {
+    const std::string time = TextAt(MemberOf(log, "backed_up"), kind);
+    return time.empty() ? "no backup is known to have them" : "the backups have them as of " + time;
+  };
+  return fmt::format(
+      "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nIt has no etcd keys: {}.\n",
+      PositionText(log),
+      MemberOf(log, "lacks_raw_keys") == true ? "It has no raw keys: " + backed_up("raw_keys")
+                                              : "No store has reported a raw key",
+      backed_up("etcd_keys"));
 }
 
 absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupCommand& command) {
@@ -104,7 +115,7 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));
   if (common.json()) return work.JsonOutput(RestoredJson(state));
   return fmt::format("The cluster takes writes. It has all commits of cluster {} up to {}.\n",
-                     state.source, TimeText(state.ts));
+                     state.Primary(), TimeText(state.ts));
 }
 
 }  // namespace tikv::client

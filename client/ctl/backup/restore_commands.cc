@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "backup/cluster/regions.h"
+#include "backup/log/demotion.h"
 #include "backup/migration/migrate.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
@@ -84,13 +85,13 @@ absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
 
 absl::StatusOr<std::string> AbortJob(RestoreClaim* claim, const BackupCommand& command, bool json) {
   const RestoreState state = claim->state();
-  if (state.position != 0 && state.loading() && !command.keep_data)
+  if (state.follows() && !command.keep_data)
     return FailedPrecondition(
         "the cluster is a standby: use `tikv-ctl standby promote`, or add --keep-data to open it "
         "with what may be parts of transactions");
   const bool written = !state.part.empty();
   const bool clear = claim->partial() && !command.keep_data;
-  if (clear && written && state.had_versions && !state.sealed && !command.drop_history) {
+  if (clear && written && state.had_versions && !state.sealed() && !command.drop_history) {
     return FailedPrecondition(
         "removing the restored keys would also remove the versions of keys that were deleted there "
         "earlier: add --drop-history, or --keep-data");
@@ -112,7 +113,9 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
-  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kRestoreFenceBit | now));
+  RETURN_IF_ERROR(Demotion(cluster, nullptr).Override());
+  constexpr auto kKind = protocol::FenceKind::kRestore;
+  RETURN_IF_ERROR(LiftFence(cluster, {}, {kKind, protocol::FenceToken(kKind, now)}));
   cluster->ReleaseGc(kRestoreGcHolder);
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
@@ -121,17 +124,19 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupComm
                                                 bool json, Workspace* work) {
   ASSIGN_OR_RETURN(const Catalog catalog, work->OneCatalog(command));
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, Scope::kWhole));
+  const bool is_source =
+      catalog.succession.LastTenureOf(cluster->id(), catalog.cluster_id).has_value();
   // Another cluster's keyspace ids would give clients the wrong data.
-  if (catalog.cluster_id != cluster->id() && catalog.cluster_id != claim.state().source)
+  if (!is_source && catalog.cluster_id != claim.state().source)
     return FailedPrecondition("the backups are of cluster {}, whose data this one does not hold",
                               catalog.cluster_id);
   // The source may have moved on since this cluster was restored from it.
-  if (catalog.cluster_id != cluster->id() && command.name.empty() && command.time.empty())
+  if (!is_source && command.name.empty() && command.time.empty())
     command.time = std::to_string(claim.state().ts);
   ASSIGN_OR_RETURN(const RestoreSource source, SourceOf(catalog, command));
-  ASSIGN_OR_RETURN(
-      const LogPiece log,
-      LogReader(&*work->repository, catalog.cluster_id).ReadNotes(source.point.ts, source.log_ts));
+  ASSIGN_OR_RETURN(const LogPiece log,
+                   LogReader(&*work->repository, catalog.cluster_id, source.generation)
+                       .ReadNotes(source.point.ts, source.log_ts));
   ASSIGN_OR_RETURN(RecordedSettings settings, RecordedSettings::Read(&*work->repository, source,
                                                                      log, AccessChoiceOf(command)));
   if (!command.regrant)
@@ -162,7 +167,7 @@ std::string ReportRestore(const RestoreState& state, const RestoreResult& result
   if (partial) out["keys"] = result.keys;
   if (json) return work->JsonOutput(out);
   return fmt::format("Restored {}cluster {} as of {}.\n",
-                     partial ? fmt::format("{} keys of ", result.keys) : "", state.source,
+                     partial ? fmt::format("{} keys of ", result.keys) : "", state.Primary(),
                      TimeText(state.ts));
 }
 
@@ -202,12 +207,21 @@ std::string MigrationText(const MigrationResult& result, bool finished, const st
 
 void WarnIfIncomplete(const Common& common) {
   ClusterLink cluster(NewRemoteCluster(common), std::chrono::seconds(1));
+  const absl::StatusOr<DemotionState> demotion = Demotion::Read(&cluster);
+  if (!demotion.ok()) return;
+  if (demotion->under_way())
+    fmt::print(stderr,
+               "warning: writes are paused for a switchover, which needs `tikv-ctl backup follow` "
+               "to run\n");
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;
-    if (const RestoreState& state = claim->state(); state.position != 0 && state.loading())
-      fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.source,
-                 TimeText(state.position));
+    if (scope == Scope::kWhole && demotion->phase == DemotionPhase::kDeposed &&
+        !claim->state().fenced())
+      fmt::print(stderr, "warning: this cluster is read-only, because a standby has replaced it\n");
+    if (const RestoreState& state = claim->state(); state.follows())
+      fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
+                 TimeText(claim->standby().position));
     else if (state.unfinished() && (state.token != 0 || !state.part.empty()))
       fmt::print(stderr, "warning: this cluster may be incomplete, since the {} has not finished\n",
                  state.job);
@@ -231,7 +245,7 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
       RestoreClaim::Read(cluster.get(), options.selection ? Scope::kPartial : Scope::kWhole));
   const RestoreState& state = claim.state();
   options.request = RequestOf(command, work.repository->Url());
-  if (command.once && state.finished)
+  if (command.once && state.finished())
     return ReportEarlierRestore(state, command, options.request, common.json(), &work);
   ASSIGN_OR_RETURN(Catalog catalog, work.OneCatalog(command));
   // "The latest" stays what it was when the restore began.
@@ -242,11 +256,12 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
     catalog.log = LogIndex(catalog.log.pieces(), state.log_ts);
   }
   ASSIGN_OR_RETURN(options.source, SourceOf(catalog, command));
-  if (catalog.promotion.successor != 0 && command.name.empty() && command.time.empty())
-    work.progress.Warn(
-        fmt::format("cluster {} has taken this one's place, and may have later commits",
-                    catalog.promotion.successor));
-  const bool has_warned = state.sealed && state.unfinished() && !state.aborted;
+  if (options.source.generation < catalog.succession.promotions.size() && command.name.empty() &&
+      command.time.empty())
+    work.progress.Warn(fmt::format(
+        "cluster {} was promoted and has taken this one's place, and may have later commits",
+        catalog.succession.Primary(catalog.cluster_id)));
+  const bool has_warned = state.sealed() && state.unfinished() && !state.aborted();
   if (command.only.empty() && !has_warned)
     WarnOfMissingPart(catalog, options.source, &work.progress);
   ASSIGN_OR_RETURN(const RestoreResult result,

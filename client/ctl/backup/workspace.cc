@@ -3,6 +3,7 @@
 #include <set>
 
 #include "client/ctl/backup/remote_cluster.h"
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 #include "lib/encryption/key_ring.h"
@@ -15,6 +16,13 @@ absl::StatusOr<Duration> DurationOption(const char* option, const std::string& t
   if (duration.ok() && *duration > Duration::zero() && *duration < std::chrono::years(100))
     return *duration;
   return InvalidArgument("{} takes a duration such as 90s, 12h or 7d, not \"{}\"", option, text);
+}
+
+absl::StatusOr<uint64_t> SizeOption(const char* option, const std::string& text, uint64_t least) {
+  const absl::StatusOr<config::Size> size = config::ParseSize(text);
+  if (size.ok() && size->bytes >= least) return size->bytes;
+  return InvalidArgument("{} takes a size of at least {}, such as 2GiB, not \"{}\"", option,
+                         HumanBytes(least), text);
 }
 
 absl::StatusOr<uint64_t> RateOf(const BackupCommand& command) {
@@ -40,6 +48,12 @@ absl::StatusOr<BackupOptions> OptionsOf(const BackupCommand& command) {
 }
 
 absl::StatusOr<RestoreSource> SourceOf(const Catalog& catalog, const BackupCommand& command) {
+  // The latest of a former primary is the end of its tenure.
+  const auto tenure =
+      catalog.succession.LastTenureOf(LeadingNumber(command.cluster_id), catalog.cluster_id);
+  if (tenure && *tenure < catalog.succession.generation() && command.name.empty() &&
+      command.time.empty())
+    return catalog.ChooseSource("", catalog.succession.EndOf(*tenure), command.only);
   if (command.time.empty()) return catalog.ChooseSource(command.name, std::nullopt, command.only);
   ASSIGN_OR_RETURN(const uint64_t ts, ParseTime(command.time));
   return catalog.ChooseSource("", ts, command.only);
@@ -53,10 +67,13 @@ absl::StatusOr<std::unique_ptr<ClusterLink>> ConnectTo(const Common& common,
 
 absl::Status Workspace::Open(const BackupCommand& command, const std::string& folder) {
   ASSIGN_OR_RETURN(const Duration patience, DurationOption("--retry-for", command.retry_for));
+  // A detached promotion is for a lost bucket too.
+  const Duration bucket_patience =
+      command.detach ? std::min<Duration>(patience, std::chrono::seconds(5)) : patience;
   ASSIGN_OR_RETURN(objstore::Location location, objstore::ParseLocation(command.url));
   location = objstore::Below(std::move(location), folder);
   auto store = connector.Open(
-      location, [] { return false; }, patience);
+      location, [] { return false; }, bucket_patience);
   RETURN_IF_ERROR(connector.PrepareForStores(&location, command.send_credentials));
   std::vector<std::string> keys(1);
   if (!command.key_file.empty()) {
@@ -68,6 +85,9 @@ absl::Status Workspace::Open(const BackupCommand& command, const std::string& fo
   }
   if (command.allow_plain) keys.emplace_back();
   repository.emplace(std::move(store), std::move(location), std::move(keys), &PosixThreads());
+  ASSIGN_OR_RETURN(const uint64_t memory,
+                   SizeOption("--memory-limit", command.memory_limit, 256 << 20));
+  repository->set_memory_limit(memory);
   return absl::OkStatus();
 }
 

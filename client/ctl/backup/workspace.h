@@ -13,6 +13,7 @@ namespace tikv::client {
 
 // InvalidArgument names the option.
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text);
+absl::StatusOr<uint64_t> SizeOption(const char* option, const std::string& text, uint64_t least);
 absl::StatusOr<uint64_t> RateOf(const BackupCommand& command);
 absl::StatusOr<BackupOptions> OptionsOf(const BackupCommand& command);
 absl::StatusOr<RestoreSource> SourceOf(const Catalog& catalog, const BackupCommand& command);

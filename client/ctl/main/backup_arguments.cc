@@ -66,6 +66,24 @@ struct BackupVerb {
         "--no-send-credentials", [command = c] { command->send_credentials = false; },
         "The stores use their own S3 credentials");
   }
+  // The operator uses the variable, which earlier releases ignore.
+  void AddMemoryLimit() const {
+    app->add_option("--memory-limit", c->memory_limit,
+                    "Sizes this process's buffers to stay within it")
+        ->envname("TIKV_CTL_MEMORY_LIMIT")
+        ->capture_default_str();
+  }
+
+  void AddPromotion() const {
+    AddUrl();
+    AddWithoutAccess();
+    AddTransfer("0");
+    AddMemoryLimit();
+    app->add_option("--max-pause", c->max_pause,
+                    "The primary takes writes again rather than pause for longer")
+        ->capture_default_str();
+  }
+
   void AddSource() const {
     AddTransfer(kDefaultBackupRate);
     AddOnly();
@@ -111,6 +129,7 @@ void AddRestore(CLI::App& app, Common* common, absl::Status* result) {
   v.AddChoice();
   v.AddOnly();
   v.AddTransfer("0");
+  v.AddMemoryLimit();
   CLI::Option* once =
       v.app->add_flag("--once", v.c->once, "Succeed at once if the same restore has finished");
   CLI::Option* settings = v.app
@@ -158,6 +177,9 @@ void AddFollow(CLI::App* group, Common* common, absl::Status* result) {
   v.app->add_option("--spill-dir", v.c->spill_dir, "Where a backlog is sorted")
       ->check(NotEmpty)
       ->capture_default_str();
+  v.app->add_option("--spill-limit", v.c->spill_limit, "A larger backlog is left to an increment")
+      ->capture_default_str();
+  v.AddMemoryLimit();
   v.app->add_flag("--stop", v.c->stop, "End the continuous backup, and release its hold on GC")
       ->excludes(v.app->get_option("url")->required(false));
   const BackupVerb status(group, "status", "Show how far the continuous backup is behind",
@@ -176,17 +198,29 @@ void AddStandby(CLI::App& app, Common* common, absl::Status* result) {
   follow.AddClusterId();
   follow.AddWithoutAccess();
   follow.AddTransfer("0");
+  follow.AddMemoryLimit();
+  follow.app->add_flag(
+      "--reload", follow.c->reload,
+      "Delete all data of a replaced primary, or of a standby that cannot go on, and load it anew");
   const BackupVerb status(group, "status", "Show how far it is behind", RunStandbyStatus, common,
                           result);
+  const BackupVerb switchover(
+      group, "switchover", "Trade places with a running primary: lose nothing, or change nothing",
+      RunStandbyPromote, common, result);
+  switchover.c->planned = true;
+  switchover.AddPromotion();
+
   const BackupVerb promote(group, "promote",
-                           "Apply the rest, end the old primary's backups, and take writes",
+                           "The same, or take over with what the bucket has if the primary is gone",
                            RunStandbyPromote, common, result);
-  promote.AddUrl();
-  promote.AddWithoutAccess();
-  promote.AddTransfer("0");
+  promote.AddPromotion();
   promote.app->add_flag(
       "--detach", promote.c->detach,
       "As it is, and let the primary's backups go on: for a drill, or a lost bucket");
+  promote.app
+      ->add_flag("--accept-loss", promote.c->accept_loss,
+                 "Do not ask the primary, and lose what its log lacks")
+      ->excludes("--detach");
 }
 
 void AddMigrate(CLI::App& app, Common* common, absl::Status* result) {

@@ -28,6 +28,8 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
   cmd->add_option("--from", o.from, "Print what commits after this position (default: now)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""))
       ->excludes(raw);
+  cmd->add_option("--epoch", o.epoch, "The epoch that was printed with that position")
+      ->needs("--from");
   cmd->add_flag_callback(
          "--immediate", [=] { c->options.mode = WatchMode::kImmediate; },
          "Print rows as they commit, not whole transactions in order")

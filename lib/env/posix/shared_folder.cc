@@ -4,8 +4,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <system_error>
 #include <tuple>
 
+#include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
 namespace tikv {
@@ -47,6 +50,16 @@ void ShareLikeParent(const std::string& path) {
 bool IsStickyFolder(const std::string& path) {
   struct stat folder;
   return stat(path.c_str(), &folder) == 0 && (folder.st_mode & S_ISVTX) != 0;
+}
+
+absl::Status LinkFile(const std::string& from, const std::string& to) {
+  if (link(from.c_str(), to.c_str()) == 0) return absl::OkStatus();
+  const int error = errno;
+  const std::string text =
+      fmt::format("cannot create {}: {}", to, std::generic_category().message(error));
+  if (error == EEXIST) return absl::AlreadyExistsError(text);
+  return error == EPERM || error == EOPNOTSUPP || error == ENOSYS ? absl::UnimplementedError(text)
+                                                                  : absl::UnavailableError(text);
 }
 
 }  // namespace tikv

@@ -1,6 +1,8 @@
 // Folders in which several users write.
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <string>
 
 namespace tikv {
@@ -13,5 +15,9 @@ void ShareLikeParent(const std::string& path);
 
 // Whether it has the sticky bit, as /tmp does.
 bool IsStickyFolder(const std::string& path);
+
+// Gives a file a second name.  AlreadyExists if that is taken, which is atomic on NFS too.
+// Unimplemented on a file system without hard links.
+absl::Status LinkFile(const std::string& from, const std::string& to);
 
 }  // namespace tikv

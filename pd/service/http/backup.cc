@@ -47,7 +47,16 @@ absl::StatusOr<Json> BackupStatusJson(Cluster& cluster) {
   ASSIGN_OR_RETURN(const auto log, ReadPosition(cluster, protocol::kLogPositionItem));
   ASSIGN_OR_RETURN(const auto standby, ReadPosition(cluster, protocol::kStandbyPositionItem));
   Json status = Json::object();
-  if (log) status["log"] = PositionJson(cluster, *log);
+  if (log) {
+    status["log"] = PositionJson(cluster, *log);
+    status["log"]["gc_target"] =
+        std::to_string(cluster.Read([](const ClusterState& s) { return s.gc.highest_target(); }));
+    ASSIGN_OR_RETURN(const meta::RangeResult coverage,
+                     cluster.host().meta->RangeLocal(
+                         meta::KeyRange::Single(BackupItemKey(protocol::kLogCoverageItem))));
+    if (!coverage.kvs.empty())
+      status["log"]["backed_up"] = ParseJson(coverage.kvs[0].value).value_or(Json());
+  }
   const uint32_t kinds = cluster.Read([](const ClusterState& s) { return s.key_kinds(); });
   if (log && (kinds & protocol::kRawKeys) != 0) status["log"]["lacks_raw_keys"] = true;
   if (standby) {

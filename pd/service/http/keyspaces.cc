@@ -190,6 +190,9 @@ void ListKeyspaces(Api& api, const CallPtr& call) {
   const auto purged =
       api.cluster().Read([](const ClusterState& s) { return s.keyspaces.purged_ids(); });
   if (!purged.empty()) out["purged_ids"] = purged;
+  const auto closed =
+      api.cluster().Read([](const ClusterState& s) { return s.keyspaces.ForgottenClosedIds(); });
+  if (!closed.empty()) out["forgotten_closed_ids"] = closed;
   call->Reply(std::move(out));
 }
 

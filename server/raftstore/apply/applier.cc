@@ -27,7 +27,7 @@ ApplyOutcome RefusedForFlashback() {
 }
 
 bool IsFenced(const metapb::Region& region) {
-  return protocol::IsRestoreFence(region.flashback_start_ts());
+  return protocol::IsFenceToken(region.flashback_start_ts());
 }
 
 bool IsOfEpoch(const AdminEntry& entry, const metapb::Region& region) {
@@ -203,13 +203,16 @@ ApplyOutcome Applier::ApplyFlashback(const raft_cmdpb::AdminRequest& request,
     return RefusedForFlashback();
   }
   const bool frozen = request.cmd_type() == raft_cmdpb::AdminCmdType::PrepareFlashback;
-  if (frozen == region_->is_in_flashback() && !takes_over) return {};
+  const protocol::FenceKind kind = protocol::DeclaredFence(request.prepare_flashback());
+  const bool voids_late_fence = !frozen && kind == protocol::FenceKind::kReadOnly;
+  if (frozen == region_->is_in_flashback() && !takes_over && !voids_late_fence) return {};
   metapb::Region region = *region_;
   region.set_is_in_flashback(frozen);
   region.set_flashback_start_ts(frozen ? start_ts : 0);
+  protocol::DeclareFence(&region, frozen ? kind : protocol::FenceKind::kNone);
   // This voids the writes that were let in under the old fence but follow in the log, also those of
   // a new leader that had not applied this entry yet.
-  if (protocol::IsRestoreFence(start_ts))
+  if (protocol::IsFenceToken(start_ts))
     region.mutable_region_epoch()->set_version(region.region_epoch().version() + 1);
   SetRegion(std::move(region), nullptr, batch);
   return {.effect = FlashbackChanged{}};

@@ -142,13 +142,14 @@ RegionError Proposer::CheckAdmin(const RequestHeader& header) const {
 void Proposer::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
   CHECK_NE(header.flashback_ts, 0U);
   RequestHeader expected = header;
-  const bool is_fence = protocol::IsRestoreFence(header.flashback_ts);
+  const bool is_fence = protocol::IsFenceToken(header.flashback_ts);
   if ((frozen || is_fence) && !peer_.region().is_in_flashback()) expected.flashback_ts = 0;
   if (RegionError error = CheckAdmin(expected)) return std::move(done)({std::move(error), 0});
   raft_cmdpb::AdminRequest request;
   request.set_cmd_type(frozen ? raft_cmdpb::AdminCmdType::PrepareFlashback
                               : raft_cmdpb::AdminCmdType::FinishFlashback);
   request.mutable_prepare_flashback()->set_start_ts(header.flashback_ts);
+  protocol::DeclareFence(request.mutable_prepare_flashback(), header.fence_kind);
   ProposeAdmin(request, std::move(done));
 }
 

@@ -36,7 +36,7 @@ RegionError ReadPath::Check(const RequestHeader& header) const {
   if (RegionError e = peer_.CheckHeader(header, kind)) return e;
   const RegionId region = peer_.region_id();
   if (peer_.applier().frozen()) return RegionError::Merging(region);
-  if (header.closed || peer_.IsLeader()) return CheckFlashback(header, peer_.region());
+  if (header.closed || peer_.IsLeader()) return CheckFlashbackForRead(header, peer_.region());
   if (header.stale_read) return RegionError::DataIsNotReady(region, peer_.id(), header.closed_ts);
   if (peer_.raft().leader() == 0) return RegionError::NotLeader(region, nullptr);
   // One that has the entries gets until its next tick to apply them.
@@ -128,7 +128,7 @@ void ReadPath::Serve() {
   if (queue_.empty()) return;
   for (PendingRead& read : queue_.TakeReady(peer_.apply_state().applied)) {
     // The region may have changed while the read waited.
-    RegionError error = CheckFlashback(read.header, peer_.region());
+    RegionError error = CheckFlashbackForRead(read.header, peer_.region());
     if (peer_.installing()) {
       error = RegionError::ReadIndexNotReady(peer_.region_id(), "applying a snapshot");
     }

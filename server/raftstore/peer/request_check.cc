@@ -24,19 +24,25 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
 
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
   if (header.flashback_ts == region.flashback_start_ts()) return {};
+  const protocol::FenceKind fence = protocol::FenceOf(region);
   // A closed timestamp says nothing about what a standby imports.
-  if (header.passes_standby_fence && !header.closed &&
-      protocol::IsStandbyFence(region.flashback_start_ts()))
+  if (fence == protocol::FenceKind::kStandby && header.passes_standby_fence && !header.closed)
     return {};
   const bool passes =
-      protocol::IsRestoreFence(region.flashback_start_ts())
+      fence != protocol::FenceKind::kNone
           ? header.passes_restore_fence
           : header.closed || (header.read_ts != 0 && header.read_ts < region.flashback_start_ts());
   if (passes) return {};
   const RegionId id(region.id());
   return region.is_in_flashback()
-             ? RegionError::FlashbackInProgress(id, region.flashback_start_ts())
+             ? RegionError::FlashbackInProgress(id, region.flashback_start_ts(), fence)
              : RegionError::FlashbackNotPrepared(id);
+}
+
+RegionError CheckFlashbackForRead(const RequestHeader& header, const metapb::Region& region) {
+  const bool passes = region.is_in_flashback() && !header.for_write &&
+                      protocol::FenceOf(region) == protocol::FenceKind::kReadOnly;
+  return passes ? RegionError() : CheckFlashback(header, region);
 }
 
 }  // namespace tikv::server

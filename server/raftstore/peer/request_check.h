@@ -33,4 +33,7 @@ inline bool VersionMatches(const RequestHeader& header, const metapb::Region& re
   return header.version == region.region_epoch().version();
 }
 
+// The same, but a read-only fence lets it pass.
+RegionError CheckFlashbackForRead(const RequestHeader& header, const metapb::Region& region);
+
 }  // namespace tikv::server

@@ -430,9 +430,9 @@ void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
       positions->push_back({.id = id});
       continue;
     }
-    const bool frozen = peer->applier().frozen() ||
-                        (peer->region().is_in_flashback() &&
-                         !protocol::IsRestoreFence(peer->region().flashback_start_ts()));
+    const bool frozen =
+        peer->applier().frozen() || (peer->region().is_in_flashback() &&
+                                     !protocol::IsFenceToken(peer->region().flashback_start_ts()));
     positions->push_back({.id = id,
                           .region = peer->applier().shared_region(),
                           .term = peer->term(),

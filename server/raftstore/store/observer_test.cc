@@ -150,7 +150,7 @@ TEST_F(ObserverTest, AFlashbackFreezesTheRegionAcrossLeaders) {
 
 TEST_F(ObserverTest, ARestoreFenceVoidsTheWritesBehindItInTheLog) {
   RequestHeader client = c_.Header(leader_), restore = client;
-  restore.flashback_ts = protocol::kRestoreFenceBit + 7;
+  restore.flashback_ts = protocol::FenceToken(protocol::FenceKind::kRestore, 7);
   c_.at(leader_).store().SetFlashback(restore, true, [](const WriteResult&) {});
   WriteCommand command;
   command.Put(engine::Cf::kDefault, "late", "v");

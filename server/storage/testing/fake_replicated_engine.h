@@ -49,7 +49,8 @@ class FakeReplicatedEngine : public ReplicatedEngine {
     last_read = header;
     ReadResult result;
     if (standby_fence != 0 && (!header.passes_standby_fence || header.closed))
-      result.error = RegionError::FlashbackInProgress(header.region, standby_fence);
+      result.error = RegionError::FlashbackInProgress(header.region, standby_fence,
+                                                      protocol::FenceKind::kStandby);
     if (header.fence != nullptr) last_fence = *header.fence;
     const ViewBasis basis = header.replica_read || header.closed ? ViewBasis::kReplica
                             : header.for_write                   ? ViewBasis::kUnconfirmed

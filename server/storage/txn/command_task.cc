@@ -58,7 +58,7 @@ bool CommandTask::IsClosed() {
 void CommandTask::Start() {
   if (IsClosed()) return Read();
   // A standby raises the safe points before it deletes a range that it will load anew.
-  if (protocol::IsStandbyFence(header_.flashback_ts)) {
+  if (protocol::IsStandbyToken(header_.flashback_ts)) {
     on_caller_ = false;
     return RefreshSafePoints([this] { CheckTimestamps(); });
   }
@@ -392,8 +392,11 @@ void CommandTask::Release() {
 
 void CommandTask::Fail(StorageError error) {
   Release();
-  if (error.is_region() && header_.flashback_ts == 0 &&
-      protocol::IsStandbyFence(error.region().proto().flashbackinprogress().flashback_start_ts()))
+  // A commit may be the repetition of one that succeeded before a switchover, which an abort would
+  // deny.
+  const bool settles_keys = plan_.access == Access::kSettle && !plan_.range;
+  if (error.is_region() && header_.flashback_ts == 0 && !settles_keys &&
+      protocol::IsStandbyToken(error.region().proto().flashbackinprogress().flashback_start_ts()))
     return OnStandbyFence();
   command_->Fail(std::move(error));
 }

@@ -14,8 +14,10 @@ Plan PlanOf(const kvrpcpb::PrepareFlashbackToVersionRequest& request) {
           .sweep = Sweep{engine::Cf::kLock, in_range},
           .history_ts = request.version(),
           .written_ts = request.start_ts(),
-          .flashback = FlashbackStep{
-              request.start_ts(), {request.start_key(), request.end_key()}, /*last=*/false}};
+          .flashback = FlashbackStep{request.start_ts(),
+                                     {request.start_key(), request.end_key()},
+                                     /*last=*/false,
+                                     protocol::DeclaredFence(request)}};
 }
 
 Refusal Execute(const kvrpcpb::PrepareFlashbackToVersionRequest&, Scope* scope,
@@ -40,8 +42,10 @@ Plan PlanOf(const kvrpcpb::FlashbackToVersionRequest& request) {
           .sweep = Sweep{engine::Cf::kWrite, has_changed},
           .history_ts = request.version(),
           .written_ts = request.commit_ts(),
-          .flashback = FlashbackStep{
-              request.start_ts(), {request.start_key(), request.end_key()}, /*last=*/true}};
+          .flashback = FlashbackStep{request.start_ts(),
+                                     {request.start_key(), request.end_key()},
+                                     /*last=*/true,
+                                     protocol::DeclaredFence(request)}};
 }
 
 Refusal Execute(const kvrpcpb::FlashbackToVersionRequest& request, Scope* scope,

@@ -48,12 +48,18 @@ void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
                           std::unique_ptr<Command> command) {
   const Plan& plan = command->plan();
   const FlashbackStep& step = *plan.flashback;
-  const bool is_fence = protocol::IsRestoreFence(step.start_ts);
+  const bool is_fence = protocol::IsFenceToken(step.start_ts);
   if (is_fence && !storage->RequireFormat("a restore fence", kRestoreFenceFormat, command.get()))
+    return;
+  if (step.fence == protocol::FenceKind::kReadOnly &&
+      !storage->RequireFormat("a read-only fence", protocol::kFenceKindFormat, command.get()))
     return;
   if (is_fence || (step.last && step.start_ts != 0 && plan.history_ts == step.start_ts)) {
     FlashbackTask task(storage, header, std::move(command));
     task.header_.flashback_ts = step.start_ts;
+    // An older replica would not keep the kind.
+    if (is_fence && storage->deps_.cluster_format() >= protocol::kFenceKindFormat)
+      task.header_.fence_kind = step.fence;
     return task.SetFrozenAndFinish(!step.last);
   }
   if (plan.history_ts == 0 || plan.history_ts >= step.start_ts ||

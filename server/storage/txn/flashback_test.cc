@@ -75,7 +75,8 @@ TEST_F(FlashbackTest, WhatCannotSucceedFreezesNothing) {
   EXPECT_THAT(Prepare(100), HasSubstr("InvalidTxnTso"));
   EXPECT_NE(Prepare(20, uint64_t{1} << 60), "");
   cluster_format_ = kRestoreFenceFormat - 1;
-  EXPECT_THAT(Prepare(0, protocol::kRestoreFenceBit + 100), HasSubstr("UpgradeIncomplete"));
+  EXPECT_THAT(Prepare(0, protocol::FenceToken(protocol::FenceKind::kRestore, 100)),
+              HasSubstr("UpgradeIncomplete"));
   cluster_format_ = kFlashbackFormat - 1;
   EXPECT_THAT(Prepare(20), HasSubstr("UpgradeIncomplete"));
   EXPECT_FALSE(engine_.in_flashback);

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/fence.h"
 #include "server/storage/mvcc/known_transactions.h"
 #include "server/storage/mvcc/mvcc_writer.h"
 
@@ -58,6 +59,7 @@ struct FlashbackStep {
   uint64_t start_ts = 0;
   KeyRange range;
   bool last = false;  // The first step freezes the region, and the last thaws it.
+  protocol::FenceKind fence = protocol::FenceKind::kNone;  // As declared.
 };
 
 // Its views point into the request.

@@ -73,7 +73,7 @@ TEST_F(ReplicaReadTest, AStandbyServesOnlyReadsUpToItsPosition) {
   Call<PrewriteResponse>(Puts(10, {"a"}));
   Commit(10, 20, "a");
   engine_.lease = false;
-  engine_.standby_fence = protocol::kStandbyFenceBits;
+  engine_.standby_fence = protocol::FenceToken(protocol::FenceKind::kStandby, 0);
   const auto refusal = [this](uint64_t ts) {
     return Call<GetResponse>(GetAt(ts, "a")).error().abort();
   };

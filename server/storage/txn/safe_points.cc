@@ -5,18 +5,18 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::server {
 namespace {
 
-constexpr size_t kKeyspacePrefixSize = 4;
-constexpr int64_t kFirstKeyspacePrefix = int64_t{'x'} << 24;
+constexpr int64_t kFirstKeyspacePrefix = int64_t{protocol::kTxnKeyMode} << 24;
 
 // The id of the keyspace that the first four bytes name.  Keys before all keyspaces give a negative
 // number, and keys after them one that is too large.
 int64_t KeyspaceNumber(std::string_view key) {
   int64_t prefix = 0;
-  for (size_t i = 0; i < kKeyspacePrefixSize; ++i) {
+  for (size_t i = 0; i < protocol::kKeyspacePrefixBytes; ++i) {
     prefix = prefix << 8 | (i < key.size() ? static_cast<uint8_t>(key[i]) : 0);
   }
   return prefix - kFirstKeyspacePrefix;
@@ -25,7 +25,8 @@ int64_t KeyspaceNumber(std::string_view key) {
 // That of the last key below `upper`.
 int64_t LastKeyspaceNumber(std::string_view upper) {
   if (upper.empty()) return UINT32_MAX - kFirstKeyspacePrefix;
-  const bool at_start = upper <= EncodeMemcomparable(upper.substr(0, kKeyspacePrefixSize));
+  const bool at_start =
+      upper <= EncodeMemcomparable(upper.substr(0, protocol::kKeyspacePrefixBytes));
   return KeyspaceNumber(upper) - (at_start ? 1 : 0);
 }
 
@@ -104,14 +105,16 @@ void SafePointGuard::Ask() {
   });
 }
 
-// A PD of an older release leaves the keyspaces out, so none is ever forgotten.
+void SafePoints::RaiseTo(const SafePoints& other) {
+  unified = std::max(unified, other.unified);
+  for (const auto& [id, point] : other.by_keyspace)
+    by_keyspace[id] = std::max(by_keyspace[id], point);
+}
+
 void SafePointGuard::Raise(const SafePoints& points) {
   const std::shared_ptr<const SafePoints> before = current();
   auto next = std::make_shared<SafePoints>(*before);
-  next->unified = std::max(next->unified, points.unified);
-  for (const auto& [id, point] : points.by_keyspace) {
-    next->by_keyspace[id] = std::max(next->by_keyspace[id], point);
-  }
+  next->RaiseTo(points);
   if (*next == *before) return;
   highest_ = next->In("", "").highest;
   const std::lock_guard lock(mutex_);

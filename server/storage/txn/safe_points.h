@@ -33,6 +33,8 @@ struct SafePoints {
   uint64_t At(std::string_view key) const;
   // Of [lower, upper); "" is no bound.
   Bounds In(std::string_view lower, std::string_view upper) const;
+  // A PD of an older release leaves the keyspaces out, so none is ever forgotten.
+  void RaiseTo(const SafePoints& other);
   bool operator==(const SafePoints&) const = default;
 
   uint64_t unified = 0;

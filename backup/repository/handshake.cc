@@ -1,0 +1,76 @@
+#include "backup/repository/handshake.h"
+
+#include "backup/repository/write_once.h"
+
+namespace tikv::client {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverRequest, id, successor, max_pause_ms, needs_increment)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOffer, ts, backup)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOutcome, promotion, reason)
+
+std::string Handshake::Folder() const {
+  return fmt::format("{}/.handshake/{}", cluster_id_, generation_);
+}
+
+std::string Handshake::PathOf(const std::string& id, const char* step) const {
+  return fmt::format("{}/{}.{}", Folder(), id, step);
+}
+
+absl::StatusOr<bool> Handshake::Exists(const std::string& path) {
+  const absl::Status read = objects_.Get(path, kMaxRecordBytes).status();
+  if (read.ok() || absl::IsNotFound(read)) return read.ok();
+  return read;
+}
+
+absl::Status Handshake::Request(const HandoverRequest& request) {
+  return objects_.Put(Folder() + "/request", JsonText(request));
+}
+
+absl::StatusOr<std::optional<HandoverRequest>> Handshake::LastRequest() {
+  return ReadRecord<HandoverRequest>(&objects_, Folder() + "/request");
+}
+
+absl::Status Handshake::Acknowledge(const std::string& id) {
+  return objects_.Put(PathOf(id, "seen"), "{}");
+}
+
+absl::StatusOr<bool> Handshake::IsAcknowledged(const std::string& id) {
+  return Exists(PathOf(id, "seen"));
+}
+
+absl::Status Handshake::Offer(const std::string& id, const HandoverOffer& offer) {
+  return objects_.Put(PathOf(id, "offer"), JsonText(offer));
+}
+
+absl::StatusOr<std::optional<HandoverOffer>> Handshake::OfferOf(const std::string& id) {
+  return ReadRecord<HandoverOffer>(&objects_, PathOf(id, "offer"));
+}
+
+absl::StatusOr<HandoverOutcome> Handshake::Commit(const std::string& id,
+                                                  const Promotion& promotion) {
+  return Decide(id, {.promotion = promotion});
+}
+
+absl::StatusOr<HandoverOutcome> Handshake::Cancel(const std::string& id, std::string_view reason) {
+  return Decide(id, {.reason = std::string(reason)});
+}
+
+absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
+                                                  const HandoverOutcome& wanted) {
+  const std::string path = PathOf(id, "outcome");
+  ASSIGN_OR_RETURN(HandoverOutcome outcome,
+                   DecodeRecord<HandoverOutcome>(
+                       path, PutOnce(&objects_, &repository_.threads(), path, JsonText(wanted))));
+  if (!outcome.committed()) return outcome;
+  ASSIGN_OR_RETURN(outcome.promotion,
+                   repository_.catalog().Promote(cluster_id_, generation_, outcome.promotion));
+  return outcome;
+}
+
+absl::StatusOr<bool> Handshake::IsDecided(const std::string& id) {
+  return Exists(PathOf(id, "outcome"));
+}
+
+absl::StatusOr<bool> Handshake::IsExclusive() { return HasConditionalPut(&objects_, Folder()); }
+
+}  // namespace tikv::client

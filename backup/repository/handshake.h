@@ -1,0 +1,77 @@
+// Handshake: the files through which a standby and its primary agree on a promotion.
+//
+//   standby                                primary's log writer
+//   Request  ----------------------------> Acknowledge
+//                                          stops writes, ends transactions, writes a last piece
+//   applies the log to its end  <--------- Offer
+//   Commit  -----------------------------> becomes a standby
+//
+// Until the commit, either side may Cancel, and the primary takes writes again.  Commit and Cancel
+// write the same file, so both sides learn the same outcome.  A failover is a Commit without an
+// offer.
+#pragma once
+
+#include <optional>
+
+#include "backup/repository/repository.h"
+
+namespace tikv::client {
+
+// A plain value.
+struct HandoverRequest {
+  std::string id;  // Of the attempt; random.
+  uint64_t successor = 0;
+  int64_t max_pause_ms = 0;
+  bool needs_increment = false;  // The standby's GC has passed the latest backup.
+};
+
+// The primary takes no writes, and its log has all commits.
+struct HandoverOffer {
+  uint64_t ts = 0;
+  BackupId backup = {};  // As in Promotion.
+};
+
+// How an attempt has ended.
+struct HandoverOutcome {
+  bool committed() const { return promotion.successor != 0; }
+
+  Promotion promotion = {};
+  std::string reason = {};  // For people: why it was cancelled.
+};
+
+// Of one generation.  Every call may be repeated.  Calls block.  Thread-safe.
+class Handshake {
+ public:
+  // `repository` must outlive it.
+  Handshake(Repository* repository, uint64_t cluster_id, uint64_t generation)
+      : repository_(*repository), cluster_id_(cluster_id), generation_(generation) {}
+
+  // Replaces any other.
+  absl::Status Request(const HandoverRequest& request);
+  absl::StatusOr<std::optional<HandoverRequest>> LastRequest();
+  absl::Status Acknowledge(const std::string& id);
+  absl::StatusOr<bool> IsAcknowledged(const std::string& id);
+  absl::Status Offer(const std::string& id, const HandoverOffer& offer);
+  absl::StatusOr<std::optional<HandoverOffer>> OfferOf(const std::string& id);
+
+  // Both return the outcome that came first.  If that is a commit, the generation has ended, and
+  // the result has the promotion that ended it, which may be another standby's.
+  absl::StatusOr<HandoverOutcome> Commit(const std::string& id, const Promotion& promotion);
+  absl::StatusOr<HandoverOutcome> Cancel(const std::string& id, std::string_view reason);
+  absl::StatusOr<bool> IsDecided(const std::string& id);
+  // False if the bucket has no conditional put.
+  absl::StatusOr<bool> IsExclusive();
+
+ private:
+  std::string Folder() const;
+  std::string PathOf(const std::string& id, const char* step) const;
+  absl::StatusOr<bool> Exists(const std::string& path);
+  absl::StatusOr<HandoverOutcome> Decide(const std::string& id, const HandoverOutcome& wanted);
+
+  Repository& repository_;
+  objstore::ObjectStore& objects_ = repository_.objects();
+  const uint64_t cluster_id_;
+  const uint64_t generation_;
+};
+
+}  // namespace tikv::client

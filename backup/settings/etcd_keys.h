@@ -1,0 +1,25 @@
+// The keys of applications that use PD as their etcd.  Keys with a lease are left out, since they
+// end with their client's session.  Calls block.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "backup/cluster/cluster_link.h"
+
+namespace tikv::client {
+
+using EtcdKeys = std::map<std::string, std::string>;
+
+// As of one revision.  ResourceExhausted if they have more than 32 MiB.
+absl::StatusOr<EtcdKeys> ReadEtcdKeys(ClusterLink* cluster);
+
+// What becomes of the keys that the cluster has.
+enum class EtcdMerge {
+  kAddMissing,
+  kOverwrite,
+  kMirror,  // Also deletes all others.
+};
+absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMerge merge);
+
+}  // namespace tikv::client

@@ -1,0 +1,378 @@
+// PromoteStandby: the standby's side of repository/handshake.h.
+#include "backup/log/demotion.h"
+#include "backup/restore/restore.h"
+#include "backup/settings/etcd_keys.h"
+#include "backup/standby/standby_run.h"
+#include "lib/base/bytes.h"
+#include "lib/base/check.h"
+#include "lib/encryption/crypto.h"
+
+namespace tikv::client {
+namespace {
+
+// 1. Take the standby over, and find out what has become of an earlier attempt.
+// 2. End the primary's generation: by a handshake, or by a failover at all that the bucket has.
+//    Until then, a failure gives the standby back to its follower.
+// 3. Load what is only in backups, and let clients in.
+class Promoter {
+ public:
+  Promoter(ClusterLink* cluster, Repository* repository, RestoreClaim claim,
+           const StandbyOptions* options, Progress* progress)
+      : cluster_(*cluster),
+        repository_(*repository),
+        options_(*options),
+        progress_(*progress),
+        run_(cluster, repository, std::move(claim), options, progress) {}
+
+  absl::StatusOr<RestoreState> Run() {
+    if (!state().standby || state().aborted())
+      return FailedPrecondition("the cluster is not a standby");
+    if (standby().position == 0)
+      return FailedPrecondition(
+          "the standby has not loaded its first backup; run `tikv-ctl standby follow`");
+    progress_.Warn(state().warnings);
+    if (!state().sealed()) {
+      ASSIGN_OR_RETURN(const Promotion promotion,
+                       options_.mode == PromotionMode::kDetach ? Detach() : Win());
+      RETURN_IF_ERROR(
+          Annotate(Open(promotion), "the promotion is decided but unfinished, so run this again"));
+    }
+    RETURN_IF_ERROR(run_.claim().Finish());
+    ASSIGN_OR_RETURN(const DemotionState demotion, Demotion::Read(&cluster_));
+    if (demotion.phase == DemotionPhase::kDeposed)
+      return FailedPrecondition(
+          "the cluster is not a standby: another has replaced it since its promotion");
+    return state();
+  }
+
+ private:
+  RestoreState& state() { return run_.state(); }
+  StandbyState& standby() { return run_.standby(); }
+  Handshake OwnHandshake() { return {&repository_, state().source, standby().attempt_generation}; }
+  static std::string NewAttempt() { return Hex(encryption::SecureRandom(8)); }
+
+  static absl::Status Preceded(const Promotion& other) {
+    return FailedPrecondition(
+        "cluster {} was promoted first, and has written no log since: keep this one as its "
+        "standby, or promote it with --detach",
+        other.successor);
+  }
+
+  // ---- deciding ----
+
+  absl::StatusOr<Promotion> Win() {
+    RETURN_IF_ERROR(run_.CheckReadable());
+    ASSIGN_OR_RETURN(const uint64_t generation, GenerationToEnd());
+    const std::string history = state().history;
+    RETURN_IF_ERROR(run_.TakeOver([&]() -> absl::Status {
+      if (state().history != history) return Aborted("another run has taken over");
+      if (!standby().attempt.empty())
+        RETURN_IF_ERROR(
+            OwnHandshake().Cancel(standby().attempt, "another run has taken over").status());
+      state().MoveTo(RestorePhase::kPromoting);
+      standby().attempt = NewAttempt();
+      standby().attempt_generation = generation;
+      return absl::OkStatus();
+    }));
+    absl::StatusOr<Promotion> promotion = EndGeneration(generation);
+    if (promotion.ok() && promotion->successor == cluster_.id()) return promotion;
+    return Withdraw(promotion.ok() ? Preceded(*promotion) : promotion.status());
+  }
+
+  // A new primary without a log has had no time to show life.
+  absl::StatusOr<uint64_t> GenerationToEnd() {
+    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    const uint64_t current = succession.promotions.size();
+    if (current == 0) return current;
+    const Promotion& last = succession.promotions.back();
+    if (last.successor == cluster_.id()) return current - 1;
+    ASSIGN_OR_RETURN(const LogIndex index,
+                     catalog_.LoadLog(state().source, std::max(last.ts, standby().position)));
+    if (index.HasGeneration(current) ||
+        (state().generation == current && standby().position > last.ts))
+      return current;
+    return Preceded(last);
+  }
+
+  absl::StatusOr<Promotion> EndGeneration(uint64_t generation) {
+    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    if (generation < succession.promotions.size()) return succession.promotions[generation];
+    ASSIGN_OR_RETURN(const bool exclusive, OwnHandshake().IsExclusive());
+    if (!exclusive)
+      progress_.Warn(
+          "the bucket has no conditional put, so check that no other cluster takes writes");
+    RETURN_IF_ERROR(run_.Advance(generation));
+    ASSIGN_OR_RETURN(const bool continues_chain, HoldChain());
+    if (options_.mode == PromotionMode::kAcceptLoss) return FailOver();
+
+    ASSIGN_OR_RETURN(const bool alive, Request(!continues_chain));
+    if (alive) return SwitchOver();
+    if (options_.mode == PromotionMode::kSwitchover)
+      return FailedPrecondition(
+          "the primary does not answer: see that `tikv-ctl backup follow` runs there, or use "
+          "`standby promote` if it is lost");
+    RETURN_IF_ERROR(
+        OwnHandshake().Cancel(standby().attempt, "the primary has not answered in time").status());
+    standby().attempt = NewAttempt();
+    RETURN_IF_ERROR(run_.claim().Save());
+    return FailOver();
+  }
+
+  // Until this cluster's own backups take the hold over.  False if GC has passed the latest backup.
+  absl::StatusOr<bool> HoldChain() {
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(state().source));
+    const auto hold = [this](uint64_t ts) {
+      return cluster_.HoldGc(ChainHolder(repository_), ts, std::chrono::minutes(10));
+    };
+    const absl::Status held = hold(std::min(latest[kTxnPart].ts, standby().position));
+    if (absl::IsOutOfRange(held)) hold(standby().position).IgnoreError();
+    return !absl::IsOutOfRange(held);
+  }
+
+  // True once the writer has acknowledged the request, and false if neither it nor its log shows
+  // life.
+  absl::StatusOr<bool> Request(bool needs_increment) {
+    constexpr Duration kSilence = std::chrono::seconds(6), kPatience = std::chrono::seconds(20);
+    Handshake handshake = OwnHandshake();
+    const HandoverRequest request{standby().attempt, cluster_.id(),
+                                  options_.max_pause / std::chrono::milliseconds(1),
+                                  needs_increment};
+    progress_.Note("asking the primary to hand over");
+    const MonotonicTime begin = clock_.Now();
+    for (MonotonicTime quiet_since = begin; quiet_since - begin < kPatience;
+         cluster_.threads().Sleep(kHandshakePoll)) {
+      const MonotonicTime now = clock_.Now();
+      const uint64_t position = standby().position;
+      RETURN_IF_ERROR(run_.claim().Check());
+      ASSIGN_OR_RETURN(const bool acknowledged, handshake.IsAcknowledged(request.id));
+      if (acknowledged) return true;
+      ASSIGN_OR_RETURN(const auto last, handshake.LastRequest());
+      const bool is_posted = last && last->id == request.id;
+      if (!is_posted) RETURN_IF_ERROR(handshake.Request(request));
+      RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
+      if (!is_posted || standby().position != position) quiet_since = clock_.Now();
+      if (now - quiet_since > kSilence) return false;
+    }
+    return FailedPrecondition(
+        "the primary's log grows, but its writer does not answer: upgrade the tikv-ctl that runs "
+        "`backup follow`, or promote with --accept-loss");
+  }
+
+  absl::StatusOr<Promotion> SwitchOver() {
+    Handshake handshake = OwnHandshake();
+    const MonotonicTime deadline = clock_.Now() + cluster_.patience() + options_.max_pause;
+    for (; clock_.Now() < deadline; cluster_.threads().Sleep(kHandshakePoll)) {
+      ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer,
+                       handshake.OfferOf(standby().attempt));
+      RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
+      if (offer && standby().position >= offer->ts)
+        return Commit({.ts = offer->ts, .handshake = standby().attempt, .backup = offer->backup});
+      ASSIGN_OR_RETURN(const bool decided, handshake.IsDecided(standby().attempt));
+      if (decided) break;
+      ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+      if (standby().attempt_generation < succession.promotions.size())
+        return succession.promotions[standby().attempt_generation];
+    }
+    return ResultOf(handshake.Cancel(
+        standby().attempt,
+        "its writer has stopped answering, and writes stay paused until that runs again"));
+  }
+
+  absl::StatusOr<Promotion> FailOver() {
+    RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(state().source));
+    const Manifest& newest = latest[kTxnPart];
+    if (newest.ts > standby().position) RETURN_IF_ERROR(run_.ApplyIncrements(newest.ts).status());
+    if (newest.ts > standby().position)
+      progress_.Warn(fmt::format(
+          "the standby cannot follow beyond {}, but a restore of backup {} would reach {}",
+          TimeText(standby().position), newest.name, TimeText(newest.ts)));
+    RETURN_IF_ERROR(FinishPending(0));
+    return Commit({.ts = standby().position});
+  }
+
+  absl::StatusOr<Promotion> Commit(Promotion promotion) {
+    if (state().generation != standby().attempt_generation)
+      return FailedPrecondition("the bucket is older than the standby");
+    promotion.successor = cluster_.id();
+    promotion.epoch = EpochAfter(promotion).Encode();
+    return ResultOf(OwnHandshake().Commit(standby().attempt, promotion));
+  }
+
+  protocol::HistoryEpoch EpochAfter(const Promotion& promotion) {
+    protocol::HistoryEpoch epoch = NewEpoch(&cluster_, "promotion", promotion.ts);
+    epoch.Inherit(protocol::HistoryEpoch::Decode(standby().source_epoch, state().Primary()),
+                  promotion.ts, promotion.clean());
+    return epoch;
+  }
+
+  static absl::StatusOr<Promotion> ResultOf(const absl::StatusOr<HandoverOutcome>& outcome) {
+    RETURN_IF_ERROR(outcome.status());
+    if (outcome->committed()) return outcome->promotion;
+    return FailedPrecondition(
+        "the primary has not handed over: {}. To replace it all the same, promote with "
+        "--accept-loss",
+        Printable(outcome->reason));
+  }
+
+  // A commit may have succeeded without saying so, and then the promotion goes on.
+  absl::StatusOr<Promotion> Withdraw(const absl::Status& why) {
+    const uint64_t token = state().token;
+    const absl::Status unknown = Annotate(why, "the promotion is unfinished, so run this again");
+    if (!run_.Refresh().ok()) return unknown;
+    if (state().token != token) return Aborted("another run has taken over");
+    if (!OwnHandshake().Cancel(standby().attempt, Message(why)).ok()) return unknown;
+    const absl::StatusOr<Succession> succession = catalog_.ReadSuccession(state().source);
+    if (!succession.ok()) return unknown;
+    if (!succession->promotions.empty() && succession->promotions.back().successor == cluster_.id())
+      return succession->promotions.back();
+    cluster_.ReleaseGc(ChainHolder(repository_));
+    state().MoveTo(RestorePhase::kFollowing);
+    if (!run_.claim().Save().ok()) return unknown;
+    return FailedPrecondition("the cluster is still a standby: {}{}", Message(why),
+                              absl::IsOutOfRange(why) ? "; --detach opens it as it is" : "");
+  }
+
+  absl::StatusOr<Promotion> Detach() {
+    RETURN_IF_ERROR(run_.TakeOver([this] {
+      state().MoveTo(RestorePhase::kPromoting);
+      return absl::OkStatus();
+    }));
+    return Promotion();
+  }
+
+  // Completes the transactions of which an interrupted run has left a part, and goes at least to
+  // `ts`.
+  absl::Status FinishPending(uint64_t ts) {
+    while (standby().position < std::max(ts, standby().pending_ts)) {
+      const uint64_t end = std::max(ts, standby().pending_ts);
+      ASSIGN_OR_RETURN(const LogIndex index,
+                       catalog_.LoadLog(state().source, standby().position, state().generation));
+      if (const uint64_t reach = index.Reach(standby().position); reach > standby().position) {
+        RETURN_IF_ERROR(run_.applier().ApplyLog(index, std::min(reach, end)));
+        continue;
+      }
+      ASSIGN_OR_RETURN(const bool advanced, run_.ApplyIncrements(end));
+      if (!advanced) return DataLoss("the log lacks the commits up to {}", TimeText(end));
+    }
+    return absl::OkStatus();
+  }
+
+  // ---- opening ----
+
+  absl::Status Open(Promotion promotion) {
+    const bool detached = promotion.successor == 0;
+    if (promotion.continues()) {
+      RETURN_IF_ERROR(run_.Advance());
+      if (standby().position != promotion.ts)
+        return DataLoss("the log lacks the commits up to {}", TimeText(promotion.ts));
+    } else {
+      RETURN_IF_ERROR(FinishPending(promotion.ts));
+      promotion.ts = standby().position;
+      promotion.epoch = EpochAfter(promotion).Encode();
+    }
+    CHECK_LE(standby().pending_ts, promotion.ts) << "clients would see parts of transactions";
+    if (!detached && !promotion.clean())
+      progress_.Warn(fmt::format("the log ends at {}; later commits of the old primary are lost",
+                                 TimeText(promotion.ts)));
+    RETURN_IF_ERROR(LoadUnloggedData(promotion, detached));
+    progress_.Warn(standby().pending_deletions);
+    WarnOfInexact(state().inexact, &progress_);
+
+    RETURN_IF_ERROR(Demotion::Forget(&cluster_));
+    RETURN_IF_ERROR(
+        cluster_.RaiseTimestamp(protocol::HistoryEpoch::Decode(promotion.epoch, 0).begin_ts));
+    if (detached) standby().attempt.clear();
+    state().warnings = progress_.Warnings();
+    state().ts = promotion.ts;
+    RETURN_IF_ERROR(run_.claim().Finish(promotion.epoch));
+    if (reaches_bucket_) catalog_.Unpin(state().source, cluster_.id()).IgnoreError();
+    return absl::OkStatus();
+  }
+
+  // Newest first.  After a handshake, that is the one with the primary's final state.
+  absl::StatusOr<std::vector<Manifest>> LastBackups(const Promotion& promotion) {
+    if (!promotion.backup.name.empty()) {
+      const absl::StatusOr<Manifest> last = catalog_.Read(state().source, promotion.backup);
+      if (last.ok() && last->only.empty()) return std::vector{*last};
+    }
+    ASSIGN_OR_RETURN(Catalog catalog, catalog_.Load(state().source));
+    std::erase_if(catalog.abandoned,
+                  [&](const auto& named) { return named.second.generation != state().generation; });
+    catalog.complete.merge(catalog.abandoned);
+    std::vector<Manifest> backups;
+    for (const Manifest* backup : catalog.ByTime()) {
+      if (backup->generation <= state().generation && !catalog.IsMarked(*backup))
+        backups.push_back(*backup);
+    }
+    std::ranges::reverse(backups);
+    return backups;
+  }
+
+  // Raw keys and etcd keys.  A backup that is damaged or out of reach must not keep clients out for
+  // good.
+  absl::Status LoadUnloggedData(const Promotion& promotion, bool detached) {
+    absl::StatusOr<std::vector<Manifest>> found = LastBackups(promotion);
+    reaches_bucket_ = found.ok();
+    if (!detached) RETURN_IF_ERROR(found.status());
+    bool has_raw = false, has_etcd_keys = false, is_final = false;
+    for (const Manifest& backup : std::move(found).value_or(std::vector<Manifest>())) {
+      is_final |= backup.Id() == promotion.backup && backup.only.empty();
+      const bool gives_raw =
+          !has_raw && backup.parts.contains(kRawPart) && backup.ts > standby().raw_ts;
+      if (!gives_raw && (has_etcd_keys || !backup.has_etcd_keys)) continue;
+      const absl::Status present = gives_raw ? repository_.CheckPresent(backup) : absl::OkStatus();
+      const absl::StatusOr<BackupDetails> details =
+          present.ok() ? repository_.ReadDetails(backup) : present;
+      if (StandbyRun::MayPass(details.status())) return details.status();
+      if (!details.ok()) {
+        progress_.Warn(fmt::format("the raw keys and etcd keys of backup {} cannot be used: {}",
+                                   backup.name, Message(details.status())));
+        continue;
+      }
+      if (backup.has_etcd_keys && !std::exchange(has_etcd_keys, true))
+        RETURN_IF_ERROR(LoadEtcdKeys(backup, *details, promotion));
+      if (!gives_raw) continue;
+      standby().source_has_raw |= backup.parts.at(kRawPart).size > 0;
+      // Older stores would delete the long values of transactions too.
+      if (cluster_.can_hand_over()) RETURN_IF_ERROR(run_.applier().ApplyRaw(backup));
+      has_raw = true;
+    }
+    if (standby().source_has_raw && !(is_final && cluster_.can_hand_over()))
+      progress_.Warn(standby().raw_ts == 0 ? "the primary had raw keys, which no backup has"
+                                           : fmt::format("raw keys have no log, and are as of {}",
+                                                         TimeText(standby().raw_ts)));
+    return absl::OkStatus();
+  }
+
+  absl::Status LoadEtcdKeys(const Manifest& backup, const BackupDetails& details,
+                            const Promotion& promotion) {
+    if (!details.etcd_keys.empty() && backup.Id() != promotion.backup)
+      progress_.Warn(fmt::format("etcd keys have no log, and are as of {}", TimeText(backup.ts)));
+    // Only a former primary has keys of the applications that may have been deleted since.
+    return RestoreEtcdKeys(
+        &cluster_, details.etcd_keys,
+        standby().origin == StandbyOrigin::kBackup ? EtcdMerge::kOverwrite : EtcdMerge::kMirror);
+  }
+
+  static constexpr Duration kHandshakePoll = std::chrono::milliseconds(100);
+
+  ClusterLink& cluster_;
+  Repository& repository_;
+  const StandbyOptions& options_;
+  Progress& progress_;
+  Clock& clock_ = cluster_.clock();
+  CatalogStore& catalog_ = repository_.catalog();
+  StandbyRun run_;
+  bool reaches_bucket_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* repository,
+                                            const StandbyOptions& options, Progress* progress) {
+  ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
+  return Promoter(cluster, repository, std::move(claim), &options, progress).Run();
+}
+
+}  // namespace tikv::client
