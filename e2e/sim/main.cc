@@ -72,10 +72,11 @@ struct Arguments {
   std::string plan, specs, trace;
   std::string api;
   bool digest = false, log = false, no_shrink = false, twice = false, beyond_tolerance = false;
-  bool disaster = false;
+  bool disaster = false, drill = false;
 
   Api Workloads() const { return api.empty() ? Api::kAny : api == "raw" ? Api::kRaw : Api::kTxn; }
   Plan Draw(uint64_t of) const {
+    if (drill) return DrawDrill(of);
     return disaster ? DrawDisaster(of) : DrawPlan(of, beyond_tolerance, Workloads());
   }
 };
@@ -101,6 +102,9 @@ void Describe(CLI::App* app, Arguments* a) {
   app->add_flag("--disaster", a->disaster,
                 "end each storm by losing PD or most stores, and recover")
       ->excludes("--api", "--beyond-tolerance", "--twice");
+  app->add_flag("--drill", a->drill,
+                "back up, restore, follow and promote, with several clusters and a bucket")
+      ->excludes("--api", "--beyond-tolerance", "--twice", "--disaster");
 }
 
 // Nobody runs a seed a second for ever: the seconds since 1970 have not been tried.

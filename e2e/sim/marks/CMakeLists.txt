@@ -2,7 +2,7 @@
 # patched copies.  A program that takes these gets them instead of the libraries themselves: a linker opens an
 # archive only for what is still missing.  e2e/tidy tells when one is not listed.
 set(marked
-  client lib_raft lib_raftlog pd_cluster pd_core pd_gc pd_meta pd_schedule pd_tso protocol
+  backup client lib_raft lib_raftlog pd_cluster pd_core pd_gc pd_meta pd_schedule pd_tso protocol
   server_raftstore_apply server_raftstore_peer server_raftstore_pipeline server_raftstore_router
   server_raftstore_shard server_raftstore_store server_resolved_ts server_cdc
   server_storage_locks server_storage_mvcc server_storage_raw server_storage_scheduler server_storage_txn)

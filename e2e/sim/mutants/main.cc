@@ -29,6 +29,7 @@ struct Arguments {
   uint64_t seeds = 200;  // For each, at most.
   int64_t minutes = 0;   // For all together; 0: as long as it takes.
   size_t jobs = 2;
+  bool drill = false;
 };
 
 // What is known of one mutant.
@@ -74,7 +75,7 @@ class Hunt {
     bool any = false;
     const auto select = [&](const std::vector<std::string>& names, auto* selected) {
       for (const std::string& name : names) {
-        if (!name.starts_with(prefix)) continue;
+        if (!name.starts_with(prefix) || name.starts_with("drill: ") != arguments_.drill) continue;
         selected->try_emplace(name);
         any = true;
       }
@@ -87,7 +88,8 @@ class Hunt {
   // As much as may run at a time; false: all is done.
   bool Begin() {
     while (running_.size() < arguments_.jobs) {
-      if (todo_.empty() && MayDraw()) todo_.push_back(DrawPlan(next_++));
+      if (todo_.empty() && MayDraw())
+        todo_.push_back(arguments_.drill ? DrawDrill(next_++) : DrawPlan(next_++));
       if (todo_.empty()) break;
       if (!Found(todo_.front().mutant)) running_.emplace_back(std::move(todo_.front()));
       todo_.pop_front();
@@ -211,6 +213,7 @@ int main(int argc, char** argv) {
   CLI::App app("How many seeds does it take to find a bug?");
   app.add_option("names", arguments.prefixes,
                  "names of mutants and probes, or their beginnings; default: all");
+  app.add_flag("--drill", arguments.drill, "those of backups and standbys, which need drills");
   app.add_option("--from", arguments.from, "the first seed");
   app.add_option("--seeds", arguments.seeds, "to try for each mutant, at most");
   app.add_option("--minutes", arguments.minutes, "draw no plan after so long");

@@ -1,6 +1,7 @@
 #include "e2e/sim/pd/pd_node.h"
 
 #include "e2e/sim/pd/pd_audit.h"
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/http/router.h"
@@ -9,6 +10,7 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "pd/node/join.h"
+#include "pd/service/http/api.h"
 
 namespace tikv::sim {
 namespace {
@@ -43,6 +45,7 @@ struct PdNode::Process {
   absl::Status Open();
   absl::Status Begin(absl::StatusOr<pd::meta::Identity> identity);
   absl::Status CreateMember();
+  void ServeRest();
   pd::meta::EngineFactory NewEngine() const;
 
   PdNode* const node;
@@ -57,10 +60,11 @@ struct PdNode::Process {
   std::unique_ptr<Executor> files = machine.NewStrand("pd-files");
   std::unique_ptr<TaskRunner> pool = machine.NewPool("pd-pool", kPoolThreads);
   rpc::SimChannelPool channels{home};
-  http::Router router;                         // Of etcd's gateway, which nobody reaches here.
+  http::Router router;
   std::unique_ptr<pd::meta::Storage> storage;  // Until the member takes it.
   std::unique_ptr<PdAudit::Witness> witness;   // Null without an audit.
   std::unique_ptr<pd::Member> member;
+  std::unique_ptr<pd::Api> rest;
   std::unique_ptr<pd::meta::WatchHandle> watched;
   rpc::Server client_server{rpc::ServerOptions()}, peer_server{rpc::ServerOptions()};
   rpc::SimService peer_port{home, &peer_server};
@@ -126,12 +130,29 @@ absl::Status PdNode::Process::CreateMember() {
       member, pd::Member::Create(std::move(member_options), std::move(ports), std::move(storage)));
   member->RegisterClientPort(&client_server, &router);
   if (!config.security.member_cn.empty()) member->GuardClientPort(&client_server, &router);
+  if (options.serves_rest) ServeRest();
   member->RegisterPeerPort(&peer_server);
   if (witness != nullptr) watched = witness->Begin(member.get());
   node->network_->Listen(&machine, pd::HostPort(config.advertise_peer_urls), &peer_port);
   member->Start();
   node->network_->Listen(&machine, pd::HostPort(config.advertise_client_urls), client_port.get());
   return absl::OkStatus();
+}
+
+void PdNode::Process::ServeRest() {
+  rest = pd::RegisterHttpRoutes({.cluster = &member->cluster(), .channels = &channels}, &router);
+  client_server.RegisterUnary(kRestPath, [this](rpc::UnaryCall& call, rpc::RawResponder responder) {
+    std::string_view text = call.request();
+    http::Request request;
+    request.method = TakeUntil(&text, ' ');
+    request.target = TakeUntil(&text, ' ');
+    request.body = text;
+    router.Route(
+        std::move(request),
+        http::Responder([responder = std::move(responder)](const http::Response& r) mutable {
+          responder.Reply(fmt::format("{} {}", r.status, r.body));
+        }));
+  });
 }
 
 PdNodeOptions PdNode::FirstMember(int number, int members, uint64_t seed) {

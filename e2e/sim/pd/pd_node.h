@@ -25,6 +25,10 @@ namespace tikv::sim {
 
 class PdAudit;
 
+// The simulated network has no HTTP.  This method takes "METHOD TARGET BODY", and answers "STATUS
+// BODY".
+inline constexpr char kRestPath[] = "/sim.Rest/Call";
+
 using EngineFactory = std::function<absl::StatusOr<std::unique_ptr<engine::KvEngine>>(
     FileSystem* fs, const std::string& dir)>;
 
@@ -37,6 +41,7 @@ struct PdNodeOptions {
   uint64_t keep_log_entries = 100;  // Few, so that snapshots are sent.
   uint64_t log_segment_bytes = 256 << 10;
   pd::PatrolTimes patrol;
+  bool serves_rest = false;            // REQUIRES: it is the only member.
   PdAudit* audit = nullptr;            // These two may be null.
   raft::Observer* observer = nullptr;  // Of its replica of the metadata.
   std::shared_ptr<log::Output> log;    // Hears of starts, ends and leadership; null: nobody does.

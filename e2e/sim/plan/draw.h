@@ -19,4 +19,7 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance = false, Api api = Api::kAny)
 // promise to survive.
 Plan DrawDisaster(uint64_t seed);
 
+// Only the options: a drill draws its faults as it goes.
+Plan DrawDrill(uint64_t seed);
+
 }  // namespace tikv::sim

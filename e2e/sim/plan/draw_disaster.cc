@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "e2e/sim/plan/draw.h"
+#include "lib/env/random.h"
 
 namespace tikv::sim {
 
@@ -38,6 +39,21 @@ Plan DrawDisaster(uint64_t seed) {
            .stream = ++stream});
     }
   }
+  return plan;
+}
+
+Plan DrawDrill(uint64_t seed) {
+  Random random(seed, "plan");
+  Plan plan{.seed = seed};
+  Options& o = plan.options;
+  o.disaster = Disaster::kDrill;
+  o.stores = o.replicas = random.OneIn(4) ? 3 : 1;
+  o.tick = std::chrono::milliseconds(200);
+  o.merge_keys = random.OneIn(3) ? 100 : 0;
+  o.region_split_size = config::Size::KiB(32);
+  o.gc_lifetime = std::chrono::seconds(random.OneIn(2) ? 0 : random.Between(10, 40));
+  o.clock_offset = std::chrono::milliseconds(random.OneIn(4) ? 3'000 : 10);
+  o.storm = std::chrono::seconds(random.Between(30, 100));
   return plan;
 }
 

@@ -26,6 +26,7 @@ enum class Disaster {
   kNone,
   kLostPd,      // All members lose their disks.
   kLostStores,  // Most stores are gone for good.
+  kDrill,       // Another kind of run, with several clusters and a bucket (world/backup).
 };
 
 // The cluster and its machines.  What is random in a run comes from streams named after the

@@ -42,6 +42,13 @@ SchedulerOptions SchedulerOptionsOf(const Plan& plan) {
   return options;
 }
 
+absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(FileSystem* fs,
+                                                             const std::string& dir) {
+  return engine::OpenMemEngine(fs, dir);
+}
+
+}  // namespace
+
 server::RaftStoreConfig ConfigOf(const Options& o) {
   const auto ms = [](Duration d) { return duration_cast<milliseconds>(d); };
   server::RaftStoreConfig c;
@@ -74,13 +81,6 @@ server::RaftStoreConfig ConfigOf(const Options& o) {
       ms(std::max<Duration>(5 * o.tick * o.election_ticks, milliseconds(5'000)));
   return c;
 }
-
-absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(FileSystem* fs,
-                                                             const std::string& dir) {
-  return engine::OpenMemEngine(fs, dir);
-}
-
-}  // namespace
 
 Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
     : plan_(plan),

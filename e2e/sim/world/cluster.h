@@ -27,6 +27,8 @@ namespace tikv::sim {
 // Takes the log lines of the machines.  Empty: nobody does, which is faster and changes nothing.
 using LogSink = std::function<void(const std::string& machine, std::string_view line)>;
 
+server::RaftStoreConfig ConfigOf(const Options& o);
+
 // What the plan's options describe, built of the product's own parts.  Not thread-safe.
 class Cluster {
  public:

@@ -1,5 +1,6 @@
 #include "e2e/sim/world/run.h"
 
+#include "e2e/sim/world/backup/drill.h"
 #include "e2e/sim/world/careless.h"
 #include "e2e/sim/world/nemesis.h"
 #include "e2e/sim/world/pd_regions.h"
@@ -510,7 +511,8 @@ class Run {
 }  // namespace
 
 RunReport RunPlan(const Plan& plan, const RunListener& listener) {
-  return Run(plan, listener).Go();
+  return plan.options.disaster == Disaster::kDrill ? RunDrill(plan, listener)
+                                                   : Run(plan, listener).Go();
 }
 
 }  // namespace tikv::sim

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "e2e/sim/world/contents.h"
+#include "e2e/sim/world/store_backups.h"
 #include "e2e/sim/world/store_tenancy.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
@@ -23,6 +24,7 @@
 #include "server/metrics/service_metrics.h"
 #include "server/node/transactions.h"
 #include "server/pdclient/pd_client_grpc.h"
+#include "server/raftstore/router/region_map.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/change_data_service.h"
 #include "server/service/import_service.h"
@@ -102,6 +104,7 @@ struct StoreNode::Process {
   void Begin(const server::StoreIdentity& identity);
   absl::Status Serve();
   void RegisterImport();
+  void RegisterBackups();
   void Stall(engine::MemWait wait);
   // Runs the step if what came before it was fine, else the process ends.
   template <class Step>
@@ -121,7 +124,10 @@ struct StoreNode::Process {
   server::ServiceMetrics service_metrics{&registry};
   server::AdmissionController admission;
   server::StagingArea staging{
-      node->disk_, machine.clock(), JoinPath(kFolder, "import-staging"), {.max_bytes = 1 << 20}};
+      node->disk_,
+      machine.clock(),
+      JoinPath(kFolder, "import-staging"),
+      {.max_bytes = node->options_.bucket != nullptr ? 1U << 30 : 1U << 20}};
 
   std::unique_ptr<Executor> pd_strand = machine.NewStrand("pd-worker");
   Strands shards{&machine, "raftstore_", node->options_.shards};
@@ -157,6 +163,7 @@ struct StoreNode::Process {
   std::optional<server::TikvService> tikv_service;
   std::optional<server::RangeChangeLog> range_changes;
   std::optional<server::Importer> importer;
+  std::optional<StoreBackups> backups;
   std::unique_ptr<rpc::Server> server;
   std::optional<rpc::SimService> service;
   bool serving = false;
@@ -321,6 +328,7 @@ absl::Status StoreNode::Process::Serve() {
   server::RegisterLockPatrol(server.get(), pd->cluster_id(), &transactions->resolver);
   server::RegisterChangeData(server.get(), &transactions->feed, deps.tenants);
   RegisterImport();
+  if (node->options_.bucket != nullptr) RegisterBackups();
   regions->RegisterServices(server.get());
   if (tenancy) tenancy->gates()->authorizer->Guard(server.get());
   service.emplace(home, server.get());
@@ -354,7 +362,8 @@ void StoreNode::Process::RegisterImport() {
       .clock = machine.clock(),
       .pool = &late_background,
       .timers = completions.get(),
-      .writer_options = [] { return server::ImportWriterOptions{.chunk_bytes = 256}; },
+      .writer_options =
+          [this] { return server::ImportWriterOptions{.chunk_bytes = backups ? 4096U : 256U}; },
       .clear_on_peers = [](RegionId, const std::vector<std::string>&) {},
       .changes = &*range_changes});
   server::RegisterImportService(server.get(), {.importer = &*importer,
@@ -367,6 +376,25 @@ void StoreNode::Process::RegisterImport() {
                                                .metrics = server::ImportMetrics(&registry),
                                                .disk_full = [] { return false; },
                                                .max_batch_bytes = 1 << 20});
+}
+
+void StoreNode::Process::RegisterBackups() {
+  transactions->commands.ReportRangeDeletions(&*range_changes);
+  const server::BackupDependencies jobs{
+      .store = StoreId(store.id()),
+      .engine = regions.get(),
+      .regions = regions.get(),
+      .regions_in = std::bind_front(&server::RegionMap::Intersecting, regions->region_map()),
+      .transactions = &transactions->storage,
+      .key_kinds = reporter->key_kinds()};
+  backups.emplace(&machine, node->options_.bucket, server.get(),
+                  server::BackupServiceDependencies{.cluster = pd->cluster_id(),
+                                                    .gate = &*gate,
+                                                    .jobs = jobs,
+                                                    .metrics = &registry,
+                                                    .log = log},
+                  server::DownloaderDependencies{
+                      .importer = &*importer, .staging = &staging, .regions = regions.get()});
 }
 
 StoreNode::StoreNode(StoreNodeOptions options, Machine* machine, Network* network,

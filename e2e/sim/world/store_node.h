@@ -28,6 +28,8 @@ class Resolver;
 
 namespace tikv::sim {
 
+class Bucket;
+
 // What all processes of one store have in common.
 struct StoreNodeOptions {
   std::string name;  // Listens at "<name>:20160".
@@ -50,6 +52,7 @@ struct StoreNodeOptions {
   Duration background_delay{0};
   std::shared_ptr<log::Output> log;             // Null: nowhere.
   server::ReplicaObserver* observer = nullptr;  // Null: nobody looks.
+  Bucket* bucket = nullptr;  // Null: it makes no backups.  REQUIRES: no preemptions or stalls.
 };
 
 // Not thread-safe; everything passed in outlives it.  Start, Kill and CutPower are for the world,

@@ -1,0 +1,225 @@
+#include "e2e/sim/world/backup/site.h"
+
+#include "client/txn/txn_driver.h"
+#include "client/watch/async_watch.h"
+#include "client/watch/driver_cluster.h"
+#include "lib/base/bytes.h"
+#include "lib/base/check.h"
+#include "lib/engine/mem/mem_engine.h"
+#include "lib/rpc/sim/channels.h"
+
+namespace tikv::sim {
+namespace {
+
+class SimFeed final : public client::ChangeFeed {
+ public:
+  SimFeed(Threads* threads, const client::WatchContext& context,
+          const client::WatchOptions& options)
+      : threads_(*threads),
+        strand_(*context.strand),
+        watch_(std::make_unique<client::AsyncWatch>(context, options)) {}
+  ~SimFeed() override {
+    strand_.Post([watch = std::move(watch_)] {});
+  }
+
+  absl::Status Start() {
+    return threads_.Await<absl::Status>(
+        [this](auto done) { strand_.Post([this, done] { watch_->Start(done); }); });
+  }
+
+  client::AsyncWatch::Events Next(std::chrono::milliseconds timeout) override {
+    if (!pending_)
+      strand_.Post([watch = watch_.get(), done = pending_.emplace(&threads_).Setter()] {
+        watch->Next(done);
+      });
+    std::optional<client::AsyncWatch::Events> events = pending_->Take(timeout);
+    if (events) pending_.reset();
+    return std::move(events).value_or(std::vector<client::WatchEvent>());
+  }
+
+  std::string Obstacle() override { return watch_->Obstacle(); }
+
+ private:
+  Threads& threads_;
+  Executor& strand_;
+  std::unique_ptr<client::AsyncWatch> watch_;
+  std::optional<Future<client::AsyncWatch::Events>> pending_;
+};
+
+class SimClusterPort final : public client::ClusterPort {
+ public:
+  SimClusterPort(DrillWorld* world, Machine* machine, Threads* threads, const std::string& pd)
+      : threads_(*threads),
+        random_(world->random.Next()),
+        strand_(machine->NewStrand("client")),
+        channels_(rpc::SimProcess(&world->network, machine)),
+        driver_({.pd_endpoints = {pd}}, {}, {&channels_}, strand_.get(), machine->clock(), random_),
+        rest_(std::bind_front(&SimClusterPort::Fetch, this, pd), threads, {""},
+              std::chrono::seconds(10)) {}
+
+  Threads& threads() override { return threads_; }
+  pdchannel::PdChannel& pd() override { return driver_.pd(); }
+  const client::PdApi& rest() override { return rest_; }
+  rpc::ChannelPool& channels() override { return channels_; }
+
+  absl::StatusOr<std::shared_ptr<client::TxnContext>> Driver(const std::string&) override {
+    if (watched_ == nullptr) {
+      RETURN_IF_ERROR(threads_.Await<absl::Status>(
+          [this](auto done) { strand_->Post([this, done] { driver_.Connect(done); }); }));
+      watched_ = std::make_unique<client::DriverCluster>(&driver_);
+    }
+    return std::shared_ptr<client::TxnContext>(std::shared_ptr<void>(), driver_.context());
+  }
+
+  absl::StatusOr<std::unique_ptr<client::ChangeFeed>> OpenFeed(
+      const client::WatchOptions& options) override {
+    const client::WatchContext context{strand_.get(),  &threads_.clock(),        &channels_,
+                                       watched_.get(), driver_.context()->codec, &files_,
+                                       &random_};
+    auto feed = std::make_unique<SimFeed>(&threads_, context, options);
+    RETURN_IF_ERROR(feed->Start());
+    return feed;
+  }
+
+  absl::StatusOr<std::vector<std::string>> ScanStoredKeys(const std::string&, const std::string&,
+                                                          uint32_t, Duration) override {
+    return Unimplemented("only backups of upstream TiKV need this");
+  }
+
+ private:
+  absl::StatusOr<http::Response> Fetch(const std::string& pd, const http::ClientRequest& request) {
+    ASSIGN_OR_RETURN(
+        const std::string reply, threads_.Await<absl::StatusOr<std::string>>([&](auto done) {
+          channels_.Get(pd)->Unary(
+              kRestPath, fmt::format("{} {} {}", request.method, request.url, request.body),
+              {.timeout = request.timeout}, done);
+        }));
+    return http::Response::Json(LeadingNumber<int>(reply), reply.substr(reply.find(' ') + 1));
+  }
+
+  Threads& threads_;
+  Random random_;
+  SimFileSystem files_{random_};
+  const std::unique_ptr<Executor> strand_;
+  rpc::SimChannelPool channels_;
+  client::TxnDriver driver_;
+  const client::PdApi rest_;
+  std::unique_ptr<client::DriverCluster> watched_;
+};
+
+}  // namespace
+
+void DrillWorld::Note(std::string_view what) {
+  if (listener.event) listener.event(scheduler.Now() - MonotonicTime{0}, what);
+}
+
+void DrillWorld::Violate(const char* invariant, const std::string& what) {
+  if (!report.ok()) return;
+  report.invariant = invariant;
+  report.what = what;
+  Note(fmt::format("{} is broken: {}", invariant, what));
+}
+
+std::unique_ptr<client::Repository> DrillWorld::OpenRepository(Threads* waits) {
+  const objstore::Location location = objstore::ParseLocation("/bucket").value();
+  const std::vector<std::string> keys = {std::string(plan.seed % 4 == 0 ? 32 : 0, 'k')};
+  return std::make_unique<client::Repository>(bucket.Open(location, waits), location, keys,
+                                              waits != nullptr ? waits : &fibers);
+}
+
+Site::Site(DrillWorld* world, int number, uint32_t stores) : number_(number) {
+  const Options& o = world->plan.options;
+  const ClockError clock{.wall_offset = world->UpTo(2 * o.clock_offset) - o.clock_offset};
+  const auto add_machine = [&](const std::string& name) -> std::shared_ptr<log::Output> {
+    machines_.emplace_back(&world->scheduler, name, clock);
+    disks_.emplace_back(Random(world->plan.seed, name + "/disk"));
+    return world->listener.log ? log::FunctionOutput(std::bind_front(world->listener.log, name))
+                               : nullptr;
+  };
+
+  PdNodeOptions pd = PdNode::FirstMember(number, 0, world->plan.seed);
+  pd.new_engine = [](FileSystem* fs, const std::string& dir) {
+    return engine::OpenMemEngine(fs, dir);
+  };
+  pd.serves_rest = true;
+  pd.log = add_machine(pd.config.name);
+  pd.config_text = fmt::format(
+      "[replication]\nmax-replicas = {}\n[schedule]\nmax-merge-region-keys = "
+      "{}\nsplit-merge-interval = \"10s\"\n"
+      "[gc]\nlifetime = \"{}s\"\nmin-lifetime = \"1s\"\nrun-interval = \"10s\"\nclient-wait-time = "
+      "\"0s\"\n",
+      stores, o.merge_keys, o.gc_lifetime / std::chrono::seconds(1));
+  pd_ = std::make_unique<PdNode>(std::move(pd), &machines_.back(), &world->network, &disks_.back());
+
+  for (uint32_t i = 1; i <= stores; ++i) {
+    StoreNodeOptions store{.name = fmt::format("store-{}{}", number, i),
+                           .pd_endpoints = {pd_address()},
+                           .raftstore = ConfigOf(o),
+                           .seed = world->plan.seed,
+                           .resolved_ts_interval = o.resolved_ts_interval,
+                           .bucket = &world->bucket};
+    store.log = add_machine(store.name);
+    stores_.push_back(std::make_unique<StoreNode>(std::move(store), &machines_.back(),
+                                                  &world->network, &disks_.back()));
+  }
+  StartStopped();
+}
+
+void Site::CutPower(size_t server) {
+  server == 0 ? pd_->CutPower() : stores_[server - 1]->CutPower();
+}
+
+void Site::CutPower() {
+  for (size_t server = 0; server < servers(); ++server) CutPower(server);
+}
+
+void Site::StartStopped() {
+  if (!pd_->alive()) CHECK_OK(pd_->Start());
+  for (const auto& store : stores_) {
+    if (!store->running()) store->Start();
+  }
+}
+
+Program::Program(DrillWorld* world, Site* site, const std::string& name)
+    : world_(*world),
+      site_(*site),
+      machine_(&world->scheduler,
+               fmt::format("{} {} #{}", site->name(), name, ++world->report.counts["programs"])),
+      progress_(
+          machine_.clock(),
+          [this](std::string_view line) {
+            if (line.find('%') == line.npos)
+              world_.Note(fmt::format("{}: {}", machine_.name(), line.substr(0, line.size() - 1)));
+            if (line.starts_with("making a full backup")) ++world_.report.counts["broken chains"];
+          }),
+      port_(std::make_shared<SimClusterPort>(world, &machine_, &fibers_, site->pd_address())) {}
+
+Program& Program::Launch(DrillWorld* world, Site* site, const std::string& name, Main main) {
+  auto* const program = new Program(world, site, name);
+  program->fibers_.Post([program, main = std::move(main)] { program->End(program->Run(main)); });
+  return *program;
+}
+
+absl::Status Program::Run(const Main& main) {
+  ASSIGN_OR_RETURN(cluster_, client::ClusterLink::Connect(port_, std::chrono::seconds(20)));
+  site_.id = cluster_->id();
+  return main(*this);
+}
+
+void Program::End(absl::Status result) {
+  world_.Note(fmt::format("{} ends: {}", machine_.name(), result.ok() ? "OK" : Message(result)));
+  result_ = std::move(result);
+  ended_->Notify();
+  machine_.Kill();
+}
+
+void Program::Kill() {
+  if (running()) End(Cancelled("killed"));
+}
+
+absl::Status Program::Wait() {
+  if (running()) ended_->Wait(std::nullopt);
+  return result_.value();
+}
+
+}  // namespace tikv::sim
