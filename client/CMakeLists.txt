@@ -7,7 +7,7 @@ tikv_library(NAME client PCH proto
           txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc txn/gc_hold.cc txn/resolve_range.cc
           watch/async_watch.cc watch/change_log.cc watch/driver_cluster.cc watch/event_queue.cc watch/row_buffer.cc
           watch/snapshot_pager.cc watch/span_map.cc watch/subscriptions.cc watch/watcher.cc
-  DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol)
+  DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol lib_encryption_crypto)
 
 tikv_test(NAME client_test PCH proto
   SOURCES driver/adapters_test.cc driver/region_cache_test.cc driver/raw_codec_test.cc driver/region_task_test.cc

@@ -5,6 +5,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/encryption/crypto.h"
 
 namespace tikv::client {
 namespace {
@@ -23,7 +24,22 @@ void AppendSpilled(const WatchRow& row, std::string* out) {
 
 int64_t SignedBytesOf(const WatchRow& row) { return static_cast<int64_t>(BytesOf(row)); }
 
+encryption::KeyStream NewRandomKeyStream() {
+  constexpr auto kMethod = encryption::Method::kAes256;
+  return encryption::KeyStream::Create(kMethod,
+                                       encryption::SecureRandom(encryption::KeyBytes(kMethod)),
+                                       encryption::SecureRandom(encryption::kIvBytes))
+      .value();
+}
+
 }  // namespace
+
+// The blocks of a deleted file stay on the disk, so its key is only in memory.
+struct RowSpace::SpillFile {
+  const encryption::KeyStream cipher = NewRandomKeyStream();
+  std::unique_ptr<File> file;
+  uint64_t size = 0;
+};
 
 absl::StatusOr<std::shared_ptr<RowSpace::SpillFile>> RowSpace::FileToAppendTo() {
   // Few descriptors, and yet space comes back in time.
@@ -39,7 +55,7 @@ absl::StatusOr<std::shared_ptr<RowSpace::SpillFile>> RowSpace::FileToAppendTo() 
   return spill;
 }
 
-absl::Status RowSpace::Append(SpillFile* spill, std::string_view bytes) {
+absl::Status RowSpace::Append(SpillFile* spill, std::string bytes) {
   uint64_t total = bytes.size();
   for (const auto& file : spill_files_) {
     if (const auto open = file.lock()) total += open->size;
@@ -49,6 +65,7 @@ absl::Status RowSpace::Append(SpillFile* spill, std::string_view bytes) {
         "they exceed the spill limit of {} MiB; raise it, and resume from the last position",
         file_limit_ >> 20);
   }
+  spill->cipher.Apply(spill->size, bytes, bytes.data());
   RETURN_IF_ERROR(spill->file->WriteAt(spill->size, bytes));
   spill->size += bytes.size();
   return absl::OkStatus();
@@ -90,6 +107,7 @@ class RowBuffer::Run {
       buffer_.resize(kept + wanted);
       ASSIGN_OR_RETURN(const size_t got, spill_->file->ReadAt(offset_, &buffer_[kept], wanted));
       if (got != wanted) return DataLoss("a spill file was cut short");
+      spill_->cipher.Apply(offset_, {&buffer_[kept], wanted}, &buffer_[kept]);
       offset_ += wanted;
     }
     return std::string_view(buffer_).substr(std::exchange(used_, used_ + size), size);
@@ -140,8 +158,7 @@ absl::Status RowBuffer::Spill() {
   while (!rows_.empty()) {
     AppendSpilled(rows_.extract(rows_.begin()).value(), &bytes);
     if (bytes.size() < kWriteBytes && !rows_.empty()) continue;
-    RETURN_IF_ERROR(space_.Append(spill.get(), bytes));
-    bytes.clear();
+    RETURN_IF_ERROR(space_.Append(spill.get(), std::exchange(bytes, {})));
   }
   Count(-memory_bytes_, 0);
   RETURN_IF_ERROR(runs_.emplace_back(std::make_unique<Run>(spill, begin))->ReadFirst());

@@ -40,13 +40,10 @@ class RowSpace {
  private:
   friend class RowBuffer;
   // Has no name, so it goes with the last run in it, and with the process.
-  struct SpillFile {
-    std::unique_ptr<File> file;
-    uint64_t size = 0;
-  };
+  struct SpillFile;
   absl::StatusOr<std::shared_ptr<SpillFile>> FileToAppendTo();
   // ResourceExhausted if all files together would exceed their limit.
-  absl::Status Append(SpillFile* spill, std::string_view bytes);
+  absl::Status Append(SpillFile* spill, std::string bytes);
 
   const size_t memory_limit_;
   const uint64_t file_limit_;
