@@ -43,6 +43,8 @@ func TestStandby(t *testing.T) {
 		kubectl wait -n standby tikvcluster/basic --for=condition=Ready --timeout=8m`)
 	read := k.readAlong("after a full backup, scaling and restarts", bank, standby)
 
+	k.switchThereAndBack(bank, standby)
+
 	k.sh(edit(`{"deletionPolicy": "Delete"}`) + "; kubectl annotate pvc --all tikv.org/allow-deletion=true")
 	k.sh("kubectl delete namespace shop --timeout=4m; kubectl config set-context --current --namespace=standby")
 	bank.stop()
@@ -65,6 +67,21 @@ func TestStandby(t *testing.T) {
 	require.Contains(t, k.follow(standbyPage, "Promote it"), "promoted already")
 	require.Equal(t, kept+1, k.audit(standby))
 	k.beginAndEndContinuousBackup()
+}
+
+func (k *kubernetes) switchThereAndBack(b *bank, standby *dataset.Txn) {
+	k.sh(`kubectl config set-context --current --namespace=standby
+		` + strings.Split(commandsOf(k.T, "docs/recover/backup.md", "Back up on Kubernetes")[1], "kubectl wait")[0] + `
+		kubectl patch tikvbackupschedule nightly --type=merge -p 'spec: {continuous: true}'
+		kubectl config set-context --current --namespace=shop`)
+	k.follow(standbyPage, "Switch over")
+	made, _ := b.beyond(0)
+	require.GreaterOrEqual(k, k.audit(standby), made)
+	const follows = "kubectl wait tikvcluster/basic --for=jsonpath='{.status.standby.phase}'=Following --timeout=3m"
+	k.sh(follows + "; kubectl wait -n standby tikvbackupschedule nightly --for=jsonpath='{.status.continuous.time}' --timeout=3m")
+	require.NotContains(k, k.sh("kubectl tikv promote basic"), "are lost")
+	k.sh(follows + " -n standby; kubectl delete -n standby tikvbackupschedule nightly")
+	k.readAlong("after switching there and back", b, standby)
 }
 
 // readAlong audits the standby until it has 200 transfers that are yet to be made, and returns its last count.

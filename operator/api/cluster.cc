@@ -18,7 +18,24 @@ absl::Status Tls::CheckLifetimes() const {
 }
 
 bool IsStandby(const TikvCluster& cluster) {
-  return cluster.spec.bootstrap.standby && cluster.status.standby.phase != kPromoted;
+  return IsDemoted(cluster) ||
+         (cluster.spec.bootstrap.standby && cluster.status.standby.phase != kPromoted);
+}
+
+bool IsDemoted(const TikvCluster& cluster) {
+  return !cluster.status.standby.demoted_at.empty() && cluster.status.standby.phase != kPromoted;
+}
+
+std::optional<PromotionRequest> RequestedPromotion(const TikvCluster& cluster) {
+  const StandbyStatus& status = cluster.status.standby;
+  std::optional<PromotionRequest> request = cluster.spec.promotion;
+  if (request && request->number <= status.promotion.value_or(0)) request.reset();
+  if (const auto& first = cluster.spec.bootstrap.standby;
+      first && first->promote && status.demoted_at.empty()) {
+    if (!request) request.emplace();
+    request->detach |= first->detach;
+  }
+  return request;
 }
 
 std::string SerializeSpec(const ClusterSpec& spec) {
@@ -57,6 +74,7 @@ TikvCluster WithAcceptedSpec(TikvCluster cluster) {
   }
   accepted->maintenance_windows = wanted.maintenance_windows;
   // A promotion cannot wait for other edits to pass their checks.
+  accepted->promotion = wanted.promotion;
   if (auto& standby = accepted->bootstrap.standby; standby && wanted.bootstrap.standby) {
     standby->promote = wanted.bootstrap.standby->promote;
     standby->detach = wanted.bootstrap.standby->detach;

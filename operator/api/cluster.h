@@ -242,6 +242,7 @@ struct ClusterSpec {
   std::optional<Encryption> encryption;
   std::optional<BackupTarget> backup;
   Bootstrap bootstrap;
+  std::optional<PromotionRequest> promotion;
   std::string cluster_domain;    // Of Kubernetes' DNS; if set, advertised names include it.
   std::string ip_family_policy;  // Of the services.
   std::optional<ExternalAccess> external_access;
@@ -272,6 +273,7 @@ struct ClusterSpec {
     f("encryption", encryption);
     f("backup", backup);
     f("bootstrap", bootstrap);
+    f("promotion", promotion);
     f("clusterDomain", cluster_domain);
     f("ipFamilyPolicy", ip_family_policy);
     f("externalAccess", external_access);
@@ -419,6 +421,10 @@ struct TikvCluster {
 
 // True until its promotion is complete.
 bool IsStandby(const TikvCluster& cluster);
+// Whether it is a standby because it has handed over.
+bool IsDemoted(const TikvCluster& cluster);
+// By either field of the spec.
+std::optional<PromotionRequest> RequestedPromotion(const TikvCluster& cluster);
 
 std::string SerializeSpec(const ClusterSpec& spec);
 // nullopt for an empty or damaged text.

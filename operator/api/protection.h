@@ -89,6 +89,21 @@ struct StandbySource : BackupStorage {
   friend bool operator==(const StandbySource&, const StandbySource&) = default;
 };
 
+// Asks for the promotion of a standby or of a former primary.
+struct PromotionRequest {
+  int64_t number = 0;  // Each is carried out once, and a lower one never.
+  bool accept_loss = false;
+  bool detach = false;
+
+  template <class F>
+  void Fields(F& f) {
+    f("number", number);
+    f("acceptLoss", accept_loss);
+    f("detach", detach);
+  }
+  friend bool operator==(const PromotionRequest&, const PromotionRequest&) = default;
+};
+
 // How a new cluster gets its data.
 struct Bootstrap {
   std::optional<RestoreSource> restore;
@@ -159,14 +174,18 @@ struct FollowerStatus : JobStatus {
   friend bool operator==(const FollowerStatus&, const FollowerStatus&) = default;
 };
 
-// Of spec.bootstrap.standby.
+// Of spec.bootstrap.standby, or of a primary that has handed over.
 struct StandbyStatus : FollowerStatus {
   std::optional<bool> detached;
+  std::string demoted_at;            // The time of its last handover.
+  std::optional<int64_t> promotion;  // Requests up to this number are used up.
 
   template <class F>
   void Fields(F& f) {
     FollowerStatus::Fields(f);
     f("detached", detached);
+    f("demotedAt", demoted_at);
+    f("promotion", promotion);
   }
   friend bool operator==(const StandbyStatus&, const StandbyStatus&) = default;
 };

@@ -72,13 +72,29 @@ absl::StatusOr<std::string> RequestRecovery(Commands* commands, const std::strin
           fmt::format("{}\nThe log of pod {} has the details.\n", status.message, status.pod));
 }
 
+api::Json PromotionPatch(const api::TikvCluster& standby, const JobOptions& options) {
+  const api::StandbyStatus& status = standby.status.standby;
+  api::Json patch;
+  if (options.accept_loss || standby.spec.promotion || api::IsDemoted(standby)) {
+    const int64_t last = std::max(status.promotion.value_or(0),
+                                  standby.spec.promotion.value_or(api::PromotionRequest()).number);
+    patch["spec"]["promotion"] = {
+        {"number", last + 1}, {"acceptLoss", options.accept_loss}, {"detach", options.detach}};
+    return patch;
+  }
+  // The operator of 0.2.0 knows these too.
+  patch["spec"]["bootstrap"]["standby"]["promote"] = true;
+  if (options.detach) patch["spec"]["bootstrap"]["standby"]["detach"] = true;
+  return patch;
+}
+
 api::JobStatus PromotionOf(const api::TikvCluster& cluster) {
   const api::StandbyStatus& status = cluster.status.standby;
   if (status.phase == api::kPromoted) return {api::kComplete};
   if (status.phase != api::kPromoting) {
     if (cluster.status.observed_generation < cluster.meta.generation) return {};
-    if (!cluster.spec.bootstrap.standby || !cluster.spec.bootstrap.standby->promote)
-      return {api::kFailed, "an edit has removed spec.bootstrap.standby.promote again"};
+    if (!api::RequestedPromotion(cluster))
+      return {api::kFailed, "an edit has removed the request for the promotion"};
   }
   return {api::kRunning, status.message.empty() ? "" : status.message + " (the operator retries)",
           status.progress};
@@ -117,9 +133,7 @@ absl::StatusOr<std::string> Promote(Commands* commands, const std::string& clust
   if (status.phase == api::kPromoted) return name + " has been promoted already\n";
   if (!api::IsStandby(standby))
     return tikv::FailedPrecondition("{} is not a standby: it has no spec.bootstrap.standby", name);
-  api::Json patch;
-  patch["spec"]["bootstrap"]["standby"]["promote"] = true;
-  if (options.detach) patch["spec"]["bootstrap"]["standby"]["detach"] = true;
+  const api::Json patch = PromotionPatch(standby, options);
   RETURN_IF_ERROR(
       commands->client()->Merge({&api::kTikvClusters, commands->ns(), name}, patch).status());
   RETURN_IF_ERROR(FollowJob([&]() -> absl::StatusOr<api::JobStatus> {

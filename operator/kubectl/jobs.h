@@ -14,6 +14,7 @@ struct JobOptions {
   bool dry_run = false;
   bool confirmed = false;
   bool detach = false;
+  bool accept_loss = false;
 };
 
 absl::StatusOr<std::string> BackUp(Commands* commands, const std::string& cluster,

@@ -55,10 +55,16 @@ void AddJobs(CLI::App* app, Request* r) {
   backup->add_flag("--incremental", job.incremental, "Only the changes since the latest backup");
   backup->add_flag("--no-wait", job.no_wait, "Only create the TikvBackup");
 
-  Add(app, r, "promote", "Make a standby accept writes, for good", "The standby's TikvCluster",
-      true, [r](Commands* c, absl::Time) { return Promote(c, r->name, r->job); })
+  CLI::App* promote =
+      Add(app, r, "promote", "Make a standby the primary", "The standby's TikvCluster", true,
+          [r](Commands* c, absl::Time) { return Promote(c, r->name, r->job); });
+  CLI::Option* accept_loss = promote->add_flag(
+      "--accept-loss", job.accept_loss,
+      "Do not ask the primary to hand over; the commits that its log lacks are lost");
+  promote
       ->add_flag("--detach", job.detach,
-                 "Leave the bucket and the primary's backups alone: for a drill, or a lost bucket");
+                 "Leave the bucket and the primary's backups alone: for a drill, or a lost bucket")
+      ->excludes(accept_loss);
 
   CLI::App* quorum = app->add_subcommand(
       "recover-quorum", "Make regions serve again after most of their replicas are lost");

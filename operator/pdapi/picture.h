@@ -85,13 +85,18 @@ struct RegionHealth {
 struct LogPosition {
   absl::Time time = absl::InfinitePast();  // So until there is a first position.
   double lag_seconds = 0;
-  bool readable = false;  // Of a standby.
+  // Of a standby:
+  bool readable = false;
+  std::optional<bool> promoting = {};  // PD of 0.2.0 does not say.
+  std::string demoted_at = {};         // When it handed over, if it was the primary.
 
   template <class F>
   void Fields(F& f) {
     f("time", time);
     f("lag_seconds", lag_seconds);
     f("readable", readable);
+    f("promoting", promoting);
+    f("demoted_at", demoted_at);
   }
 };
 

@@ -203,7 +203,10 @@ absl::Status CheckProtection(const Pass& pass, const api::ClusterSpec& wanted) {
         "spec.bootstrap.restore cannot be removed before it has finished: correct it, or create "
         "the cluster anew");
   }
-  if (api::IsStandby(pass.cluster) && !wanted.bootstrap.standby)
+  if (api::IsDemoted(pass.cluster) && pass.cluster.spec.backup && !wanted.backup)
+    return tikv::InvalidArgument(
+        "spec.backup cannot be removed while the cluster follows the log there");
+  if (api::IsStandby(pass.cluster) && !api::IsDemoted(pass.cluster) && !wanted.bootstrap.standby)
     return tikv::InvalidArgument("spec.bootstrap.standby cannot be removed before the promotion");
   RETURN_IF_ERROR(spec::CheckStorages(wanted));
   for (const api::BackupStorage* storage : spec::StoragesOf(wanted)) {

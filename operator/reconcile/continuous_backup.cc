@@ -12,6 +12,13 @@ bool WantsLog(const Pass& pass, const api::TikvBackupSchedule& schedule) {
          &schedule == ActiveSchedule(pass.seen);
 }
 
+// Other standbys, such as the old primary, are waiting for this cluster's log.
+bool ContinuesChain(const api::TikvCluster& cluster) {
+  const auto& source = cluster.spec.bootstrap.standby;
+  return source && cluster.spec.backup && source->url == cluster.spec.backup->url &&
+         !cluster.status.standby.detached.value_or(false);
+}
+
 }  // namespace
 
 void RunContinuousBackup(Pass& pass, const api::TikvBackupSchedule& schedule,
@@ -23,7 +30,8 @@ void RunContinuousBackup(Pass& pass, const api::TikvBackupSchedule& schedule,
   }
   std::string awaited = WhyNoBackups(pass);
   // The follower would make a full backup of its own.
-  if (awaited.empty() && status->last_success == api::kNever) awaited = "the first backup";
+  if (awaited.empty() && status->last_success == api::kNever && !ContinuesChain(pass.cluster))
+    awaited = "the first backup";
   const std::optional<api::BackupTarget>& target = pass.cluster.spec.backup;
   if (!awaited.empty() || !target) {
     log = {{api::kPending, "", "waiting for " + awaited}};

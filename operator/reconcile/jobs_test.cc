@@ -443,6 +443,39 @@ TEST_F(Standby, AnAbortEndsADetachedPromotionWithAWarning) {
   EXPECT_THAT(status().message, testing::HasSubstr("may be incomplete"));
 }
 
+TEST_F(Standby, AFormerPrimaryFollowsUntilANewNumberPromotesIt) {
+  source().promote = true;
+  seen_.cluster.spec.promotion = {.number = 1};
+  Report({seen_.now, 4, true});
+  End(0);
+  Report({seen_.now, 4, true, false, "noon"});
+  After(absl::Minutes(1));
+  EXPECT_THAT(args_, testing::HasSubstr("follow"));
+  EXPECT_TRUE(api::IsDemoted(seen_.cluster));
+  seen_.cluster.spec.promotion = {.number = 2};
+  After(absl::Seconds(1));
+  EXPECT_THAT(args_, testing::HasSubstr("promote"));
+  End(0);
+  After(absl::Seconds(1));  // PD's answer may be from before the promotion.
+  EXPECT_EQ(status().phase, api::kPromoted);
+}
+
+TEST_F(Standby, ARefusedSwitchoverIsRetriedSlowlyAndCanBeWithdrawn) {
+  seen_.cluster.spec.promotion = {.number = 1};
+  Report({seen_.now, 4, true, false});
+  End(1, "tikv-ctl: the primary has not handed over\n");
+  After(absl::Minutes(5));
+  EXPECT_EQ(WhyBlocked(), "PromotionFailed");
+  EXPECT_THAT(args_, testing::HasSubstr("follow"));
+  After(absl::Minutes(5));
+  EXPECT_THAT(args_, testing::HasSubstr("promote"));
+  End(1, "tikv-ctl: the primary has not handed over\n");
+  seen_.cluster.spec.promotion.reset();
+  After(absl::Hours(1));
+  EXPECT_NE(status().phase, api::kPromoting);
+  EXPECT_THAT(args_, testing::HasSubstr("follow"));
+}
+
 TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {
   const std::string uid = seen_.cluster.meta.uid;
   EXPECT_THAT(Request({api::kRebuildPd, "copied"}), testing::HasSubstr("for another cluster"));

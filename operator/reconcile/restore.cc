@@ -87,7 +87,8 @@ void RestoreData(Pass& pass) {
     pass.Wait(absl::Seconds(3));
     return pass.Step(kRestoreStep, pass.cluster.meta.name, why);
   }
-  const Job job = RunJob(pass, {"restore", "", RestoreArgs(*source), &*source});
+  const Job job =
+      RunJob(pass, {"restore", "", RestoreArgs(*source), &*source, spec::CtlRole::kAppliesLog});
   if (job.phase == api::kComplete) return FinishRestore(pass, job);
   status.phase = job.finished() || job.cannot_start ? api::kPending : api::kRunning;
   status.progress = job.progress;

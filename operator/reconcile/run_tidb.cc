@@ -183,6 +183,7 @@ void RunTidb(Pass& pass) {
     return;
   }
   if (!CheckTidb(pass, pass.cluster).ok()) return;  // AcceptSpec has reported it.
+  if (api::IsDemoted(pass.cluster)) DeleteTidbObjects(pass, pass.seen.pods);
   // TiDB would create its system tables, and cannot start without writing.
   if (pass.IsRestoring() || api::IsStandby(pass.cluster)) return;
   api::Json config_map = *spec::TidbConfigMap(pass.cluster);

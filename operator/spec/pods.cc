@@ -473,7 +473,10 @@ Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
 Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vector<std::string> args,
             const api::BackupStorage* storage, CtlRole role) {
   Program program{.grace_seconds = 1, .default_cpu = "50m", .default_memory = "128Mi"};
-  if (role != CtlRole::kOrdinary) program.default_memory = "512Mi";
+  if (role != CtlRole::kOrdinary) {
+    program.default_memory = "512Mi";
+    SetEnv("TIKV_CTL_MEMORY_LIMIT", "512MiB", &program);
+  }
   if (storage != nullptr) program.service_account = storage->service_account_name;
   cluster.spec.tls ? ConnectCtl(cluster, &program)
                    : SetEnv("TIKV_CTL_PD", PdAddress(cluster), &program);

@@ -27,6 +27,14 @@ absl::StatusOr<std::optional<uint64_t>> ReadPosition(Cluster& cluster, std::stri
   return std::optional(ParseDecimal(found.kvs[0].value).value_or(0));
 }
 
+// Null without the item, or if it is malformed.
+absl::StatusOr<Json> ReadRecord(Cluster& cluster, std::string_view item) {
+  ASSIGN_OR_RETURN(const meta::RangeResult found,
+                   cluster.host().meta->RangeLocal(meta::KeyRange::Single(BackupItemKey(item))));
+  const Json record = found.kvs.empty() ? Json() : ParseJson(found.kvs[0].value).value_or(Json());
+  return record.is_object() ? record : Json();
+}
+
 double LagSeconds(Cluster& cluster, uint64_t position) {
   const int64_t lag_ms = cluster.NowMs() - tso::Timestamp::Decompose(position).physical;
   return static_cast<double>(std::max<int64_t>(lag_ms, 0)) / 1000;
@@ -51,17 +59,20 @@ absl::StatusOr<Json> BackupStatusJson(Cluster& cluster) {
     status["log"] = PositionJson(cluster, *log);
     status["log"]["gc_target"] =
         std::to_string(cluster.Read([](const ClusterState& s) { return s.gc.highest_target(); }));
-    ASSIGN_OR_RETURN(const meta::RangeResult coverage,
-                     cluster.host().meta->RangeLocal(
-                         meta::KeyRange::Single(BackupItemKey(protocol::kLogCoverageItem))));
-    if (!coverage.kvs.empty())
-      status["log"]["backed_up"] = ParseJson(coverage.kvs[0].value).value_or(Json());
+    ASSIGN_OR_RETURN(const Json coverage, ReadRecord(cluster, protocol::kLogCoverageItem));
+    if (!coverage.is_null()) status["log"]["backed_up"] = coverage;
   }
   const uint32_t kinds = cluster.Read([](const ClusterState& s) { return s.key_kinds(); });
   if (log && (kinds & protocol::kRawKeys) != 0) status["log"]["lacks_raw_keys"] = true;
   if (standby) {
     status["standby"] = PositionJson(cluster, *standby);
     status["standby"]["readable"] = *standby != 0 && fresh.ok() && fresh->Compose() <= *standby;
+    ASSIGN_OR_RETURN(Json restore, ReadRecord(cluster, protocol::kRestoreItem));
+    if (restore["promoting"].is_boolean()) status["standby"]["promoting"] = restore["promoting"];
+    if (restore["origin"].is_number() && restore["origin"] != 0 &&
+        restore["ts"].is_number_unsigned())
+      status["standby"]["demoted_at"] =
+          PositionJson(cluster, restore["ts"].get<uint64_t>())["time"];
   }
   return status;
 }

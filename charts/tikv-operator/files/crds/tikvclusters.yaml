@@ -38,7 +38,7 @@ spec:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
             - rule: >-
                 has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || oldSelf.?status.?restore.?phase.orValue('') == 'Complete' ||
-                oldSelf.?status.?standby.?phase.orValue('') == 'Promoted'
+                oldSelf.?status.?standby.?phase.orValue('') == 'Promoted' || oldSelf.?status.?standby.?demotedAt.hasValue()
               message: spec.bootstrap cannot be removed before the restore has finished or the standby is promoted
             - rule: >-
                 has(self.spec.tls) == has(oldSelf.spec.tls) || (oldSelf.spec.stopped &&
@@ -272,8 +272,18 @@ spec:
                         podTemplate: *storagePodTemplate
                         clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The primary, if the storage has backups of several clusters.'}
                         withoutAccessControl: {type: boolean, description: "Leaves out the backup's grants and access mode, as a cluster without TLS must."}
-                        promote: {type: boolean, description: "Ends the primary's backups in the storage, applies the rest and accepts writes. Removing the field undoes nothing."}
+                        promote: {type: boolean, description: "Promotes it for the first time, as spec.promotion does. Removing the field afterwards undoes nothing."}
                         detach: {type: boolean, description: "Makes the promotion leave the storage and the primary's backups alone, for a drill or a lost bucket."}
+                promotion:
+                  description: Makes a standby or a former primary the primary. A primary that is alive hands over, and nothing is lost.
+                  type: object
+                  required: [number]
+                  x-kubernetes-validations:
+                    - {rule: '!(self.?acceptLoss.orValue(false) && self.?detach.orValue(false))', message: give either acceptLoss or detach}
+                  properties:
+                    number: {type: integer, format: int64, minimum: 1, maximum: 1000000000000000, description: Raise it above status.standby.promotion to ask for a promotion.}
+                    acceptLoss: {type: boolean, description: Does not ask the primary to hand over. The commits that its log lacks are lost.}
+                    detach: {type: boolean, description: "Leaves the storage and the primary alone, for a drill or a lost bucket."}
                 failover:
                   description: Automatic replacement of stores and PD members.
                   type: object
@@ -544,7 +554,7 @@ spec:
                     progress: {type: string, description: Its latest report of progress.}
                     time: {type: string, description: The time that was restored.}
                 standby:
-                  description: State of spec.bootstrap.standby.
+                  description: State of a standby or of a former primary.
                   type: object
                   properties:
                     phase: {type: string, description: 'Pending, Loading, Following, Promoting or Promoted.'}
@@ -553,6 +563,8 @@ spec:
                     time: {type: string, format: date-time, description: The time up to which it has all commits.}
                     lagSeconds: {type: integer, format: int64, description: The age of that time when it was recorded. Both are refreshed about twice a minute.}
                     detached: {type: boolean, description: The promotion leaves the storage alone.}
+                    demotedAt: {type: string, description: When it last handed over to a standby.}
+                    promotion: {type: integer, format: int64, description: The highest spec.promotion.number that it has had as the primary.}
                 continuousBackup: {type: string, description: The schedule for which the operator keeps a continuous backup.}
                 recovery:
                   description: State of the latest `kubectl tikv recover-quorum` or `rebuild-pd`.
