@@ -89,6 +89,7 @@ func groups() []group {
 			{"failover/pd-resigned", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "resign") }},
 		}},
 		{long: true, lines: []line{{"backup/log", restoreLog}}},
+		{long: true, lines: []line{{"standby/regions", standbyCost}, {"standby/ceiling", standbyCeiling}}},
 		{long: true, lines: []line{{"elastic", growAndShrink}}},
 		{long: true, lines: []line{{"turns", takeTurns}}},
 		{long: true, lines: []line{{"steady", sustainedWrites}}},

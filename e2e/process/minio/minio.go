@@ -2,6 +2,7 @@
 package minio
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,6 +44,14 @@ func Install(t testing.TB, name string) string {
 	return strings.TrimSpace(string(path))
 }
 
+// New prepares a server for the buckets in the folder "data" of dir.
+func New(program, dir, address string) *Server {
+	s := &Server{Endpoint: "http://" + address}
+	s.Process = cluster.Command("minio", dir, program, "server", "--quiet", "--address", address, filepath.Join(dir, "data"))
+	s.SetEnv("HOME="+dir, "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off")
+	return s
+}
+
 // Start listens on address.
 func Start(t testing.TB, address string, env ...string) *Server {
 	t.Helper()
@@ -50,9 +59,7 @@ func Start(t testing.TB, address string, env ...string) *Server {
 	if err := os.MkdirAll(filepath.Join(dir, "data", Bucket), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Endpoint: "http://" + address}
-	s.Process = cluster.Command("minio", dir, Install(t, "minio"), "server", "--quiet", "--address", address, filepath.Join(dir, "data"))
-	s.SetEnv("HOME="+dir, "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off")
+	s := New(Install(t, "minio"), dir, address)
 	s.SetEnv(env...)
 	t.Cleanup(s.Kill)
 	s.Serve(t)
@@ -62,12 +69,19 @@ func Start(t testing.TB, address string, env ...string) *Server {
 // Serve starts the server, also after a Kill, and waits until it takes requests.
 func (s *Server) Serve(t testing.TB) {
 	t.Helper()
-	if err := s.Start(); err != nil {
+	if err := s.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	err := cluster.Poll(t.Context(), "MinIO", func() error {
+}
+
+// Run is Serve outside of a test.
+func (s *Server) Run(ctx context.Context) error {
+	if err := s.Start(); err != nil {
+		return err
+	}
+	err := cluster.Poll(ctx, "MinIO", func() error {
 		if !s.Running() {
-			t.Fatalf("MinIO has ended: %s", s.Tail())
+			return nil
 		}
 		response, err := http.Get(s.Endpoint + "/minio/health/cluster")
 		if err != nil {
@@ -79,9 +93,10 @@ func (s *Server) Serve(t testing.TB) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
+	if !s.Running() {
+		return fmt.Errorf("MinIO has ended: %s", s.Tail())
 	}
+	return err
 }
 
 // URL names a prefix of the bucket, without credentials.
