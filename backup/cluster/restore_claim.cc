@@ -86,7 +86,11 @@ absl::Status RestoreClaim::Acquire(const RestoreState& job,
 }
 
 absl::Status RestoreClaim::Clear() {
-  RETURN_IF_ERROR(RaiseSafePoints(cluster_, 0));  // The stores learn that there is no position.
+  // A transaction that has read the old data must not go on in the new.  The stores also learn that
+  // there is no position.
+  ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
+  RETURN_IF_ERROR(Check());
+  RETURN_IF_ERROR(RaiseSafePoints(cluster_, now));
   for (const char* part : {kTxnPart, kRawPart})
     RETURN_IF_ERROR(ClearKeys(cluster_, part, RangeSet::All(), fence()));
   state_.part = "cleared";  // Late lock resolvers may leave rollback records, which are not data.

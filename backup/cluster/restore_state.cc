@@ -31,7 +31,7 @@ RestorePhase PhaseOfFlags(const nlohmann::json& json) {
   const auto is = [&](const char* flag) { return json.value(flag, false); };
   if (is("finished")) return kFinished;
   if (is("clearing")) return kClearing;
-  if (is("aborted")) return is("sealed") ? kAborted : kAborting;
+  if (is("aborted") && !is("has_generations")) return is("sealed") ? kAborted : kAborting;
   if (is("sealed")) return kOpening;
   if (is("promoting")) return kPromoting;
   return json.value("position", uint64_t{0}) != 0 ? kFollowing : kLoading;
@@ -80,10 +80,14 @@ std::string RestoreState::Encode() const {
   nlohmann::json json = *this;
   if (standby) json.update(*standby);
   const bool clearing = phase == RestorePhase::kClearing;
+  // Release 0.2.0 would promote such a standby by replacing the first generation's mark.
+  const bool has_generations = standby && !sealed() && !aborted() &&
+                               (generation != 0 || standby->origin != StandbyOrigin::kBackup);
   json.update(
-      {{"standby", standby.has_value()},
+      {{"has_generations", has_generations},
+       {"standby", standby.has_value()},
        {"clearing", clearing},
-       {"aborted", aborted() || clearing},  // Release 0.2.0 must not resume that.
+       {"aborted", aborted() || clearing || has_generations},  // So that 0.2.0 leaves it alone.
        {"promoting", phase == RestorePhase::kPromoting || (standby && sealed() && !aborted())},
        {"sealed", sealed()},
        {"finished", finished()}});

@@ -77,6 +77,11 @@ struct RestoreState {
   bool follows() const {
     return phase == RestorePhase::kFollowing || phase == RestorePhase::kPromoting;
   }
+  // Of an open cluster: whether it was a standby of that folder, and was opened without succeeding
+  // the primary.
+  bool WasDetachedFrom(uint64_t folder) const {
+    return standby && source == folder && (aborted() || standby->attempt.empty());
+  }
   uint64_t Primary() const { return primary != 0 ? primary : source; }
 
   RestorePhase phase = RestorePhase::kNone;

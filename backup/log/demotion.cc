@@ -132,8 +132,7 @@ TenureEnd Demotion::EndOf(const Tenure& tenure, const RestoreState& restore) con
   if (!tenure.end) return TenureEnd::kNotEnded;
   if (tenure.end->clean() && tenure.end->handshake == state_.attempt) return TenureEnd::kHandedOver;
   // Under 0.2.0 an old primary stayed open, and may have been in use ever since.
-  const bool was_opened = restore.standby && restore.source == tenure.folder &&
-                          (restore.aborted() || restore.standby->attempt.empty());
+  const bool was_opened = restore.WasDetachedFrom(tenure.folder);
   return !tenure.end->continues() || was_opened || !cluster_.can_hand_over() ? TenureEnd::kDetached
                                                                              : TenureEnd::kReplaced;
 }

@@ -45,7 +45,9 @@ class LogWriter {
     HandoverListener listener(&cluster_, &handshake_);
     for (;; pause_ = std::min(2 * pause_, kLongestPause)) {
       absl::Status status = Attempt(&listener);
-      append_.Join().IgnoreError();
+      // A rollback that it has found also ends the watch.
+      if (absl::Status appended = append_.Join(); absl::IsOutOfRange(appended))
+        status = std::move(appended);
       // A handover of the run that has taken over is not this one's to cancel.
       if (absl::IsAborted(status) &&
           repository_.catalog().CheckNotPromoted(tenure_.folder, tenure_.generation).ok())

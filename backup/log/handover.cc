@@ -4,6 +4,22 @@
 #include "backup/settings/etcd_keys.h"
 
 namespace tikv::client {
+namespace {
+
+absl::Status CheckNothingIsLeftOut(ClusterLink* cluster, const BackupOptions& options) {
+  if (options.only.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
+  ASSIGN_OR_RETURN(const bool has_raw_keys,
+                   (kinds & protocol::kRawKeys) != 0
+                       ? true
+                       : FindsData(cluster, {NewBackupRequest(*cluster, kRawPart, 0)}));
+  return has_raw_keys
+             ? FailedPrecondition(
+                   "its raw keys would be lost, since its `backup follow` runs with --only")
+             : absl::OkStatus();
+}
+
+}  // namespace
 
 HandoverListener::HandoverListener(ClusterLink* cluster, Handshake* handshake)
     : cluster_(cluster->WithPatience(std::chrono::seconds(2))), handshake_(*handshake) {
@@ -66,6 +82,7 @@ absl::Status Handover::Prepare() {
   if (!cluster_.can_hand_over())
     return FailedPrecondition(
         "the primary needs the cluster format of 0.3.0; see `tikv-ctl format`");
+  RETURN_IF_ERROR(CheckNothingIsLeftOut(&cluster_, options_));
   options_.rate_limit = 0;  // Under one, the stores would wait for an idle CPU.
   if (request_.needs_increment)
     RETURN_IF_ERROR(CreateBackup(&cluster_, &repository_, options_, &progress_).status());
@@ -96,6 +113,7 @@ absl::Status Handover::PauseAndOffer(const std::string& epoch, FinishLog finish_
 
 // Raw keys and etcd keys are only in backups.
 absl::StatusOr<BackupId> Handover::SaveUnloggedData() {
+  RETURN_IF_ERROR(CheckNothingIsLeftOut(&cluster_, options_));  // Now that no more can come.
   ASSIGN_OR_RETURN(auto latest, repository_.catalog().Latest(tenure_.folder));
   ASSIGN_OR_RETURN(const bool needed, HasUnloggedData(latest[kTxnPart]));
   if (!needed) return latest[kTxnPart].Id();

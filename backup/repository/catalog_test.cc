@@ -159,5 +159,14 @@ TEST_F(CatalogTest, TheLogAddsWhatTheBackupsLack) {
   EXPECT_EQ(choice(std::nullopt), "refused") << "an older state than the latest";
 }
 
+TEST_F(CatalogTest, AChainStaysWhileAStandbyNeedsIt) {
+  catalog_.pins = {{.ts = Second(25)}};
+  EXPECT_EQ(Expired({}), "");
+  catalog_.pins = {{.ts = Second(30), .loading = true}};
+  EXPECT_EQ(Expired({}), "");
+  catalog_.pins = {{.ts = Second(30)}};
+  EXPECT_EQ(Expired({}), "a2 a1 a ");
+}
+
 }  // namespace
 }  // namespace tikv::client

@@ -5,6 +5,7 @@
 #include "backup/cluster/collector.h"
 #include "backup/cluster/history.h"
 #include "backup/settings/access_restorer.h"
+#include "backup/settings/keyspaces.h"
 #include "backup/settings/settings.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -84,6 +85,7 @@ class RestoreRun {
     ASSIGN_OR_RETURN(
         settings_, RecordedSettings::Read(&repository_, options_.source, notes_, options_.access));
     RETURN_IF_ERROR(CheckAccess());
+    if (options_.clear) RETURN_IF_ERROR(PrepareReload());
     RETURN_IF_ERROR(options_.selection
                         ? ClaimSelection(*options_.selection)
                         : ClaimCluster(&cluster_, Job(), base_.api_version, &claim_));
@@ -112,6 +114,13 @@ class RestoreRun {
     for (const RangeNote& note : notes_.ranges)
       RETURN_IF_ERROR(repository_.CheckPresent(note.copy));
     return absl::OkStatus();
+  }
+
+  absl::Status PrepareReload() {
+    RETURN_IF_ERROR(CheckSameKeyspaceIds(&cluster_, settings_.keyspaces));
+    StandbyState unused;
+    return claim_.state().fenced() ? absl::OkStatus()
+                                   : AdoptOwnSettings(&cluster_, &unused, &progress_);
   }
 
   absl::Status CheckAccess() {

@@ -240,6 +240,26 @@ absl::Status FollowKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progre
   return cluster->items().Write(kFollowedKeyspacesItem, JsonText(listed));
 }
 
+absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces) {
+  const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
+  if (wanted.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
+  for (const auto& [id, own] : used) {
+    const bool is_gone = own.is_null() || IsBeingPurged(own);
+    const auto source = wanted.find(id);
+    const bool fits = source == wanted.end()
+                          ? is_gone || id < wanted.rbegin()->first
+                          : IsBeingPurged(source->second) ||
+                                (!is_gone && TextAt(own, "name") == TextAt(source->second, "name"));
+    if (!fits)
+      return FailedPrecondition(
+          "nothing was deleted: this cluster's keyspace with id {} is not the primary's, and an id "
+          "cannot be used again. Make the standby from a new cluster",
+          id);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Json> AddMissingKeyspaces(ClusterLink* cluster, const Json& keyspaces,
                                          Progress* progress) {
   if (keyspaces.empty()) return keyspaces;

@@ -32,6 +32,9 @@ absl::Status RestoreKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspa
 // The same for a standby, which also deletes those that only earlier calls have listed.
 absl::Status FollowKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces,
                              Progress* progress);
+// FailedPrecondition if the cluster has used an id in another way than the source has or may yet.
+// PD never gives an id to a second keyspace.
+absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces);
 // For a cluster that serves: only creates the missing ones.  Returns all but those that it has
 // purged since.
 absl::StatusOr<nlohmann::json> AddMissingKeyspaces(ClusterLink* cluster,

@@ -113,4 +113,10 @@ absl::Status RecordedSettings::Follow(ClusterLink* cluster, StandbyState* state,
   return MirrorSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
+absl::Status AdoptOwnSettings(ClusterLink* cluster, StandbyState* state, Progress* progress) {
+  ASSIGN_OR_RETURN(const RecordedSettings own, RecordedSettings::OfCluster(cluster));
+  RETURN_IF_ERROR(AccessRestorer(cluster, progress).Adopt(own.access));
+  return own.Follow(cluster, state, progress);
+}
+
 }  // namespace tikv::client

@@ -39,4 +39,8 @@ struct RecordedSettings {
   std::string warning;  // Of what is missing from them.
 };
 
+// For a former primary: counts its settings as its successor's, so that what is revoked or deleted
+// there goes here too.
+absl::Status AdoptOwnSettings(ClusterLink* cluster, StandbyState* state, Progress* progress);
+
 }  // namespace tikv::client

@@ -38,10 +38,7 @@ class Promoter {
           Annotate(Open(promotion), "the promotion is decided but unfinished, so run this again"));
     }
     RETURN_IF_ERROR(run_.claim().Finish());
-    ASSIGN_OR_RETURN(const DemotionState demotion, Demotion::Read(&cluster_));
-    if (demotion.phase == DemotionPhase::kDeposed)
-      return FailedPrecondition(
-          "the cluster is not a standby: another has replaced it since its promotion");
+    RETURN_IF_ERROR(CheckNotReplaced());
     return state();
   }
 
@@ -58,9 +55,27 @@ class Promoter {
         other.successor);
   }
 
+  static absl::Status FormatTooOld() {
+    return FailedPrecondition(
+        "to take over from a live primary, the standby needs the cluster format of 0.3.0: see "
+        "`tikv-ctl format`, or promote with --accept-loss");
+  }
+
+  // The promotion may be from long ago.
+  absl::Status CheckNotReplaced() {
+    if (standby().attempt.empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    if (succession.promotions.size() <= state().generation + 1) return absl::OkStatus();
+    return FailedPrecondition(
+        "the cluster is not a standby: cluster {} has replaced it since its promotion",
+        succession.Primary(state().source));
+  }
+
   // ---- deciding ----
 
   absl::StatusOr<Promotion> Win() {
+    if (options_.mode == PromotionMode::kSwitchover && !cluster_.can_hand_over())
+      return FormatTooOld();
     RETURN_IF_ERROR(run_.CheckReadable());
     ASSIGN_OR_RETURN(const uint64_t generation, GenerationToEnd());
     const std::string history = state().history;
@@ -147,12 +162,14 @@ class Promoter {
       ASSIGN_OR_RETURN(const bool acknowledged, handshake.IsAcknowledged(request.id));
       if (acknowledged) return true;
       ASSIGN_OR_RETURN(const auto last, handshake.LastRequest());
-      const bool is_posted = last && last->id == request.id;
+      // With an older format, it could not take the raw keys, so it only watches the log.
+      const bool is_posted = !cluster_.can_hand_over() || (last && last->id == request.id);
       if (!is_posted) RETURN_IF_ERROR(handshake.Request(request));
       RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
       if (!is_posted || standby().position != position) quiet_since = clock_.Now();
       if (now - quiet_since > kSilence) return false;
     }
+    if (!cluster_.can_hand_over()) return FormatTooOld();
     return FailedPrecondition(
         "the primary's log grows, but its writer does not answer: upgrade the tikv-ctl that runs "
         "`backup follow`, or promote with --accept-loss");
@@ -210,8 +227,9 @@ class Promoter {
     RETURN_IF_ERROR(outcome.status());
     if (outcome->committed()) return outcome->promotion;
     return FailedPrecondition(
-        "the primary has not handed over: {}. To replace it all the same, promote with "
-        "--accept-loss",
+        "the primary has not handed over: {}. Remove the cause and try again, or give its last "
+        "commits up with "
+        "`standby promote --accept-loss`",
         Printable(outcome->reason));
   }
 
@@ -335,11 +353,18 @@ class Promoter {
       if (!gives_raw) continue;
       standby().source_has_raw |= backup.parts.at(kRawPart).size > 0;
       // Older stores would delete the long values of transactions too.
-      if (cluster_.can_hand_over()) RETURN_IF_ERROR(run_.applier().ApplyRaw(backup));
+      if (cluster_.can_hand_over()) {
+        RETURN_IF_ERROR(run_.applier().ApplyRaw(backup));
+      } else if (standby().source_has_raw) {
+        progress_.Warn(
+            fmt::format("the raw keys of backup {} are not loaded, since that needs the cluster "
+                        "format of 0.3.0",
+                        backup.name));
+      }
       has_raw = true;
     }
     if (standby().source_has_raw && !(is_final && cluster_.can_hand_over()))
-      progress_.Warn(standby().raw_ts == 0 ? "the primary had raw keys, which no backup has"
+      progress_.Warn(standby().raw_ts == 0 ? "the primary had raw keys, which this cluster lacks"
                                            : fmt::format("raw keys have no log, and are as of {}",
                                                          TimeText(standby().raw_ts)));
     return absl::OkStatus();

@@ -1,8 +1,10 @@
 #include "backup/standby/standby.h"
 
+#include "backup/log/demotion.h"
 #include "backup/repository/catalog_choice.h"
 #include "backup/restore/restore.h"
 #include "backup/standby/standby_run.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -21,7 +23,7 @@ class Follower {
         run_(cluster, repository, std::move(claim), options, progress) {}
 
   absl::Status Run() {
-    if (options_.reload && !state().fenced()) RETURN_IF_ERROR(ReloadIfReplaced());
+    if (!state().fenced()) RETURN_IF_ERROR(ReloadIfReplaced());
     for (;; cluster_.threads().Sleep(kPollInterval)) {
       absl::Status status = run_.Refresh();
       if (status.ok() && IsPromoted()) return status;
@@ -56,10 +58,23 @@ class Follower {
   }
 
   absl::Status ReloadIfReplaced() {
+    ASSIGN_OR_RETURN(const DemotionState demotion, Demotion::Read(&cluster_));
+    if (!options_.reload)
+      return demotion.phase == DemotionPhase::kDeposed
+                 ? FailedPrecondition(
+                       "this cluster was replaced by its standby; --reload deletes its data and "
+                       "makes it a standby")
+                 : absl::OkStatus();
     ASSIGN_OR_RETURN(const Catalog catalog, ChooseCatalog(&repository_, {options_.cluster_id}));
     const bool replaced = catalog.succession.LastTenureOf(cluster_.id(), catalog.cluster_id) &&
                           catalog.succession.Primary(catalog.cluster_id) != cluster_.id();
-    return replaced ? Load(/*clear=*/true) : absl::OkStatus();
+    // It has a life of its own then, which a service that restarts must not end.
+    const bool was_opened =
+        demotion.phase == DemotionPhase::kOverridden || state().WasDetachedFrom(catalog.cluster_id);
+    if (!replaced || was_opened) return absl::OkStatus();
+    cluster_.ReleaseGc(protocol::kLogGcHolder);
+    cluster_.ReleaseGc(ChainHolder(repository_));
+    return Load(/*clear=*/true);
   }
 
   absl::Status OnDeadEnd(const absl::Status& why) {
@@ -157,20 +172,43 @@ class Follower {
   uint64_t upkeep_position_ = 0;
 };
 
-// A former primary is this process's to keep up.  Any other standby has a run of its own.
+bool WasPrimary(const RestoreState& state) {
+  return state.follows() && state.standby.value().origin != StandbyOrigin::kBackup;
+}
+
+// Returns false once the cluster has stopped being this standby, and true once a former primary has
+// been behind the log for `patience` without moving.
+absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repository,
+                                     RestoreState last, Duration patience) {
+  for (MonotonicTime moved = cluster->clock().Now();; cluster->threads().Sleep(kPollInterval)) {
+    absl::StatusOr<RestoreClaim> claim = StandbyRun::ReadClaim(cluster);
+    if (StandbyRun::MayPass(claim.status())) continue;
+    RETURN_IF_ERROR(claim.status());
+    const RestoreState& state = claim->state();
+    if (!state.unfinished() || state.aborted() || state.ts != last.ts) return false;
+    if (std::exchange(last, state).Encode() != state.Encode()) moved = cluster->clock().Now();
+    if (!WasPrimary(state) || cluster->clock().Now() - moved < patience) continue;
+    const uint64_t position = claim->standby().position;
+    const absl::StatusOr<LogIndex> log = repository->catalog().LoadLog(state.source, position);
+    if (log.ok() && log->End() > position) return true;
+    moved = cluster->clock().Now();
+  }
+}
+
+// A former primary is this process's to keep up, unless another run does it.  Any other standby has
+// a run of its own.
 absl::Status AwaitPromotion(ClusterLink* cluster, Repository* repository, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
   progress->Note("the cluster is a standby; it will write the log once it is promoted");
-  if (claim.state().follows() && claim.standby().origin != StandbyOrigin::kBackup) {
-    const absl::Status followed = FollowLog(cluster, repository, {}, progress);
-    if (!absl::IsAborted(followed)) RETURN_IF_ERROR(followed);
-  }
-  for (const uint64_t began = claim.state().ts;; cluster->threads().Sleep(kPollInterval)) {
-    absl::StatusOr<RestoreClaim> now = StandbyRun::ReadClaim(cluster);
-    if (StandbyRun::MayPass(now.status())) continue;
-    if (!now.ok() || !now->state().unfinished() || now->state().aborted() ||
-        now->state().ts != began)
-      return now.status();
+  // The other run may only be slow, so it gets more time after each takeover.
+  for (Duration patience = std::chrono::seconds(30);; patience *= 2) {
+    if (WasPrimary(claim.state())) {
+      const absl::Status followed = FollowLog(cluster, repository, {}, progress);
+      if (!absl::IsAborted(followed)) RETURN_IF_ERROR(followed);
+    }
+    ASSIGN_OR_RETURN(const bool stalled,
+                     AwaitEndOrStall(cluster, repository, claim.state(), patience));
+    if (!stalled) return absl::OkStatus();
   }
 }
 

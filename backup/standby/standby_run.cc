@@ -1,6 +1,5 @@
 #include "backup/standby/standby_run.h"
 
-#include "backup/settings/access_restorer.h"
 #include "backup/settings/recorded_settings.h"
 #include "backup/standby/standby_step.h"
 #include "lib/base/bytes.h"
@@ -57,11 +56,8 @@ absl::Status StandbyRun::TakeOver(absl::FunctionRef<absl::Status()> prepare) {
   }
 }
 
-// What the new primary revokes or deletes must go here too.
 absl::Status StandbyRun::AdoptSettings() {
-  ASSIGN_OR_RETURN(const RecordedSettings own, RecordedSettings::OfCluster(&cluster_));
-  RETURN_IF_ERROR(AccessRestorer(&cluster_, &progress_).Adopt(own.access));
-  RETURN_IF_ERROR(own.Follow(&cluster_, &standby(), &progress_));
+  RETURN_IF_ERROR(AdoptOwnSettings(&cluster_, &standby(), &progress_));
   cluster_.ReleaseGc(protocol::kLogGcHolder);
   cluster_.ReleaseGc(ChainHolder(repository_));
   standby().origin = StandbyOrigin::kDemoted;

@@ -24,8 +24,8 @@ absl::StatusOr<std::vector<protocol::RangeChange>> ChangeLog::Advance(const Chan
                                                                       uint64_t resolved_ts) {
   if (page.history != history_ || page.revision < revision_) {
     return FailedPrecondition(
-        "the cluster was restored or recovered, so earlier positions mean nothing: read the data "
-        "again, and start a new watch");
+        "the cluster was restored, recovered or replaced by its standby. Resume at the primary "
+        "from the last position and its epoch; if that is refused, read the data again");
   }
   std::vector<ChangeLogPage::Record> ahead;
   blocker_.reset();

@@ -51,6 +51,15 @@ func openBank(s *site) *bank {
 	}
 	must(s.t, b.client.Put(s.ctx, keys, values))
 	b.history = []transfer{opening}
+	b.openAt(s)
+	return b
+}
+
+// openAt starts the tellers of a bank that is closed.
+func (b *bank) openAt(s *site) {
+	if s != b.site {
+		b.site, b.client = s, s.txn()
+	}
 	running, cancel := context.WithCancel(s.ctx)
 	var tellers sync.WaitGroup
 	for range 3 {
@@ -62,7 +71,6 @@ func openBank(s *site) *bank {
 	}
 	b.stop = func() { cancel(); tellers.Wait() }
 	s.t.Cleanup(b.stop)
-	return b
 }
 
 func balanceOf(value string) int {

@@ -132,7 +132,8 @@ func TestContinuousBackupOfADestroyedCluster(t *testing.T) {
 	source.Kill()
 
 	target := withEnv(t, allow(url), source.env)
-	require.Len(t, target.list(url), 1, "nothing has called for a second backup")
+	require.Equal(t, 1, target.fullBackups(url))
+	require.LessOrEqual(t, len(target.list(url)), 2, "only GC has called for an increment")
 	contains(t, target.ctl("backup", "verify", url), "So is the log")
 	var restored summary
 	target.decode(&restored, "restore", url)

@@ -103,13 +103,14 @@ func TestMigrateRefusesMixedData(t *testing.T) {
 }
 
 // An upstream cluster does not report range deletions, so only the checksum can tell.
-func TestMigrateNoticesRangeDeletion(t *testing.T) {
+func TestMigrateRepairsRangeDeletion(t *testing.T) {
 	t.Parallel()
 	source, target := startMigration(t, kvrpcpb.APIVersion_V1, upstream.Options{})
 	table := source.fill(source.txn(), 100)
 	target.ctl(migration(source, target)...)
 	must(t, table.DeleteRange(source.ctx, 10, 20))
-	target.refuses("checksum mismatch", migration(source, target, "--finish")...)
+	contains(t, target.ctl(migration(source, target, "--finish")...), "ranges again")
+	target.holds(table, target.txn())
 }
 
 // Writers may run between two attempts, so the second must not use the raw copy of the first.

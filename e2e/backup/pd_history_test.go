@@ -22,8 +22,9 @@ func (s *site) historyIdentity() string {
 	s.t.Helper()
 	items, _, err := s.txn().KV.GetPDClient().LoadGlobalConfig(s.ctx, []string{"history", "unversioned-change"}, backupItemsPath)
 	must(s.t, err)
-	require.Equal(s.t, items[0].PayLoad, items[1].PayLoad)
-	return string(items[0].PayLoad)
+	id, _, _ := strings.Cut(string(items[0].PayLoad), ",")
+	require.Equal(s.t, id, string(items[1].PayLoad))
+	return id
 }
 
 func (s *site) postKeyspace(route, body string) uint32 {
@@ -92,6 +93,29 @@ func TestRebuiltPDAssumesNothing(t *testing.T) {
 	contains(t, s.ctl("gc", "-o", "json"), `"run_by": "nobody"`)
 	s.ctl("gc", "lifetime", "1h")
 	contains(t, s.ctl("gc", "-o", "json"), `"run_by": "pd"`)
+}
+
+func TestRebuiltPDReopensNothing(t *testing.T) {
+	t.Parallel()
+	s := start(t, kvrpcpb.APIVersion_V2, cluster.Options{})
+	id := s.postKeyspace("keyspaces", `{"name": "closed"}`)
+	s.ctl("txn", "put", "--keyspace=closed", "key", "secret")
+	s.ctl("--api-version=v2", "txn", "put", "key", "old")
+	old := s.storeCalls().timestamp()
+	s.ctl("--api-version=v2", "txn", "put", "key", "new")
+	s.ctl("keyspace", "disable", "closed")
+	s.ctl("gc", "run", "--to", "0s", "--force")
+	s.await("GC", func() bool { return s.metric(0, "tikv_gcworker_written_bytes_total") > 0 })
+	s.crash()
+	s.PDs[0].Kill()
+	must(t, os.RemoveAll(s.PDs[0].DataDir()))
+	s.follow("recover/lost-pd.md", "STORES="+s.Stores[0].Addrs[1])
+
+	require.Greater(t, s.safePoint(), old)
+	s.postKeyspace("keyspaces/id", fmt.Sprintf(`{"id": %d, "name": "closed"}`, id))
+	s.refuses("not enabled", "txn", "get", "--keyspace=closed", "key")
+	s.ctl("keyspace", "enable", "closed")
+	contains(t, s.ctl("txn", "get", "--keyspace=closed", "key"), "secret")
 }
 
 func TestUnsafeRecoveryChangesTheHistoryAtBothEnds(t *testing.T) {

@@ -89,6 +89,12 @@ func TestS3Servers(t *testing.T) {
 			target.ctl("restore", url)
 			target.holds(table, target.txn())
 			contains(t, target.ctl("txn", "get", "later"), "value")
+
+			standby := withEnv(t, allow(url), minio.Credentials())
+			newPair(url, source, standby)
+			source.ctl("txn", "put", "last", "value")
+			t.Log(standby.ctl("standby", "switchover", url, "--max-pause=1m"))
+			contains(t, standby.ctl("txn", "get", "last"), "value")
 		})
 	}
 }

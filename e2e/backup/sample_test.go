@@ -42,6 +42,14 @@ func writeSample(t *testing.T) {
 	dropped = s.fill(s.txn(), 1)
 	s.ctl("--api-version=v2", "txn", "put", "long", "short")
 	writer := s.followInto(url, key)
+	standby := start(t, kvrpcpb.APIVersion_V2, cluster.Options{StoreConfig: allow(url)})
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url, key)), s.awaitLog(writer))
+	_, err := s.etcd().Put(s.ctx, "/app/key", "kept")
+	must(t, err)
+	standby.ctl("standby", "switchover", url, key)
+	writer.kill()
+	s, writer, dropped.Client = standby, standby.followInto(url, key), standby.txn()
+	s.backUp(url, key, "--incremental")
 	s.ctl("access", "limit", "shop", "--rate", "777")
 	must(t, dropped.DeleteRange(s.ctx, 0, 1))
 	s.ctl("--api-version=v2", "txn", "put", "long", longValue)
@@ -69,6 +77,11 @@ func TestSamples(t *testing.T) {
 		}
 		if strings.Contains(archive, "groups") {
 			must(t, released.CheckAnswer(s.Cluster, groupRoute+"/reports?keyspace_name=shop", []byte(`{"name":"reports"}`)))
+		}
+		if strings.Contains(archive, "etcd") {
+			found, err := s.etcd().Get(s.ctx, "/app/key")
+			must(t, err)
+			contains(t, fmt.Sprint(found.Kvs), "kept")
 		}
 		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long"), []byte("rows/000000000")})
 		must(t, err)

@@ -120,9 +120,9 @@ func TestStandbyRunbook(t *testing.T) {
 
 	// The old primary returns, with its clients.
 	must(t, primary.StartStopped(primary.ctx))
-	b.awaitTransfers(50)
-	b.close()
 	contains(t, writer.output(), "was promoted")
+	b.close()
+	primary.refuses("read-only", "txn", "put", "a", "1")
 	primary.refuses("was promoted", "backup", "follow", url)
 	primary.refuses("was promoted", "backup", "create", url, "--keep-last=1")
 	b.check(standby, promoted.Timestamp)
@@ -137,10 +137,16 @@ func TestStandbyRunbook(t *testing.T) {
 	rival.awaitStandby(applier, standby.awaitLog(writer))
 	must(t, table.Put(standby.ctx, dataset.Span(0, 120)))
 	require.NotContains(t, third.ctl("standby", "promote", url), "warning")
-	contains(t, applier.output(), "was promoted")
 	rival.refuses("was promoted", "standby", "promote", url)
-	b.check(third, promoted.Timestamp)
-	third.holds(table, third.txn())
+
+	// The other standby follows the winner, and so does the lost primary once it is loaded anew.
+	now := third.awaitLog(third.followInto(url))
+	rival.awaitStandby(applier, now)
+	primary.awaitStandby(service("Bring the old primary back", 0), now)
+	for _, s := range []*site{third, rival, primary} {
+		b.check(s, promoted.Timestamp)
+		s.holds(table, s.txn())
+	}
 }
 
 func TestStandbyRefusalsGCAndDrill(t *testing.T) {

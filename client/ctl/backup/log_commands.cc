@@ -80,8 +80,9 @@ absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCo
   return fmt::format(
       "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nIt has no etcd keys: {}.\n",
       PositionText(log),
-      MemberOf(log, "lacks_raw_keys") == true ? "It has no raw keys: " + backed_up("raw_keys")
-                                              : "No store has reported a raw key",
+      MemberOf(log, "lacks_raw_keys") == true || MemberOf(log, "backed_up").contains("raw_keys")
+          ? "It has no raw keys: " + backed_up("raw_keys")
+          : "Raw keys, if there are any, are in neither the log nor a backup",
       backed_up("etcd_keys"));
 }
 

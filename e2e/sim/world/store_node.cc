@@ -440,6 +440,8 @@ void StoreNode::CutPower() {
 void StoreNode::Destroy() {
   disk_->Stop();  // What destructors still write was never written.
   machine_->Kill();
+  // The stacks of killed fibers keep their snapshots.
+  if (process_ != nullptr && process_->backups) std::ignore = process_->engine.release();
   process_ = nullptr;
 }
 

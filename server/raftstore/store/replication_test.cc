@@ -410,7 +410,7 @@ TEST(Requests, ASplitAtHugeKeysIsRefused) {
 
 // All three, as their disk watchers would.
 void SetDisks(TestCluster& c, DiskUsage usage) {
-  for (uint64_t s = 1; s <= 3; ++s) c.at(s).store().SetDiskUsage(usage);
+  for (uint64_t s = 1; s <= 3; ++s) c.at(s).store().SetDiskUsage(usage, /*room_to_reclaim=*/false);
   c.Tick(5);  // Heartbeats and their answers carry it.
 }
 
@@ -467,12 +467,12 @@ TEST(FullDisk, OnlyAMemberSaysSoOfItself) {
 TEST(FullDisk, ALeaderMovesToWhereThereIsRoom) {
   TestCluster c(3, 3);
   const uint64_t full = c.Leader();
-  c.at(full).store().SetDiskUsage(DiskUsage::kAlreadyFull);
+  c.at(full).store().SetDiskUsage(DiskUsage::kAlreadyFull, /*room_to_reclaim=*/false);
   ASSERT_TRUE(c.Until([&] { return c.Leader() != full; }));
   EXPECT_EQ(c.Put("k", "v"), "");
   c.Tick(20);
   EXPECT_EQ(c.Stored(full, "k"), "-");  // What it lacks comes when it has room.
-  c.at(full).store().SetDiskUsage(DiskUsage::kNormal);
+  c.at(full).store().SetDiskUsage(DiskUsage::kNormal, /*room_to_reclaim=*/false);
   ASSERT_TRUE(c.Until([&] { return c.Stored(full, "k") == "v"; }));
 }
 
@@ -480,7 +480,8 @@ TEST(FullDisk, WithoutRoomOnAQuorumTheLeaderRefuses) {
   TestCluster c(3, 3);
   const uint64_t leader = c.Leader();
   for (uint64_t s = 1; s <= 3; ++s) {
-    if (s != leader) c.at(s).store().SetDiskUsage(DiskUsage::kAlmostFull);
+    if (s != leader)
+      c.at(s).store().SetDiskUsage(DiskUsage::kAlmostFull, /*room_to_reclaim=*/false);
   }
   c.Tick(5);
   EXPECT_EQ(c.Leader(), leader);

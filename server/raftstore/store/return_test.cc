@@ -209,7 +209,7 @@ TEST_F(ReturnTest, WithAFullDiskItIsReadyAndNothingIsReadForIt) {
   Fill("z", 1, 3, 10);
   c_.Tick(20);
   c_.at(away_).Start();
-  c_.at(away_).store().SetDiskUsage(DiskUsage::kAlreadyFull);
+  c_.at(away_).store().SetDiskUsage(DiskUsage::kAlreadyFull, /*room_to_reclaim=*/false);
   int rejections = 0;
   c_.Tick(10);
   c_.rewrite = [&](raft_serverpb::RaftMessage* m) { rejections += m->message().reject(); };
@@ -217,7 +217,7 @@ TEST_F(ReturnTest, WithAFullDiskItIsReadyAndNothingIsReadForIt) {
   EXPECT_TRUE(c_.at(away_).store().caught_up());
   EXPECT_EQ(View().lagging_size(), 1);
   EXPECT_EQ(rejections, 0);
-  c_.at(away_).store().SetDiskUsage(DiskUsage::kNormal);
+  c_.at(away_).store().SetDiskUsage(DiskUsage::kNormal, /*room_to_reclaim=*/false);
   EXPECT_TRUE(c_.Until([&] { return c_.Stored(away_, "z") == "last"; }));
 }
 

@@ -78,9 +78,12 @@ class Drill {
     return Launch(
         site, fmt::format("promote in mode {}", static_cast<int>(mode)),
         [this, mode](Program& p) -> absl::Status {
+          const uint64_t generation = applications_.succession().generation();
           ASSIGN_OR_RETURN(
               const client::RestoreState state,
               client::PromoteStandby(p.cluster(), p.repository(), {.mode = mode}, p.progress()));
+          if (state.generation + 1 < generation)
+            world_.Violate("I56", "a cluster that was replaced says that it is promoted");
           if (successors_.try_emplace(state.generation, &p.site()).first->second != &p.site())
             world_.Violate("I56",
                            fmt::format("generation {} has two successors", state.generation));
@@ -367,7 +370,9 @@ class Drill {
       if (applications_.IsPrimary(site)) continue;
       Demand(site, "catch up", [&](Program& p) -> absl::Status {
         ASSIGN_OR_RETURN(const client::RestoreState state, StateOf(p));
-        return state.follows() && protocol::EarlierBy(state.standby.value().position, 1'000) > ts
+        ASSIGN_OR_RETURN(const uint64_t now, p.cluster()->Timestamp());
+        return state.follows() && now > ts &&
+                       protocol::EarlierBy(state.standby.value().position, 1'000) > ts
                    ? absl::OkStatus()
                    : Unavailable("it is behind");
       });
@@ -413,7 +418,15 @@ class Drill {
     CatchUp();
     const Pairs expected = read(Primary());
     for (Site& site : sites_) {
-      if (read(site) != expected) world_.Violate("I55", site.name() + " differs from the primary");
+      const Pairs found = read(site);
+      const auto [ours, theirs] =
+          std::mismatch(found.begin(), found.end(), expected.begin(), expected.end());
+      if (found != expected)
+        world_.Violate(
+            "I55", fmt::format("{} has {} where the primary has {}", site.name(),
+                               ours == found.end() ? "nothing" : ours->first + "=" + ours->second,
+                               theirs == expected.end() ? "nothing"
+                                                        : theirs->first + "=" + theirs->second));
     }
 
     stopped_ = true;

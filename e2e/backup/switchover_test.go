@@ -1,0 +1,168 @@
+package backup
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
+	"github.com/tikv/client-go/v2/oracle"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"e2e/process/cluster"
+)
+
+// A pair is a primary and its standby, with the services that the manual asks for.
+type pair struct {
+	url              string
+	primary, standby *site
+	writers          map[*site]*daemon
+}
+
+func newPair(url string, primary, standby *site) *pair {
+	writer := primary.followInto(url)
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
+	waiting := standby.launch(standby.command("backup", "follow", url, "--rate-limit=0", "--interval=50ms"))
+	return &pair{url, primary, standby, map[*site]*daemon{primary: writer, standby: waiting}}
+}
+
+func (p *pair) switchOver() {
+	p.standby.followSection(standbyRunbook, "Switch over", "URL="+p.url, "STANDBY="+p.standby.PDAddrs())
+	p.primary, p.standby = p.standby, p.primary
+}
+
+func (p *pair) catchUp() {
+	p.standby.awaitStandby(p.writers[p.standby], p.primary.awaitLog(p.writers[p.primary]))
+}
+
+func (s *site) etcd() *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{s.PDAddrs()}, Logger: zap.NewNop()})
+	must(s.t, err)
+	s.t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func (s *site) fullBackups(url string) int {
+	return len(slices.DeleteFunc(s.list(url), func(backup summary) bool { return backup.Type != "full" }))
+}
+
+func TestSwitchoverThereAndBack(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url) + quickFeed})
+	b := openBank(first)
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	for range 10 {
+		b.awaitTransfers(100)
+		p.switchOver()
+		opened := time.Now()
+		b.stop()
+		p.catchUp()
+		b.close()
+		t.Logf("writes paused for %v", opened.Sub(oracle.GetTimeFromTS(b.history[len(b.history)-1].commitTS)))
+		b.check(p.primary, math.MaxUint64)
+		b.check(p.standby, math.MaxUint64)
+		b.openAt(p.primary)
+	}
+	b.close()
+	p.catchUp()
+	require.Equal(t, 1, first.fullBackups(url))
+	restored, midway := single(t, allow(url)), b.history[len(b.history)/2].commitTS
+	restored.ctl("restore", url, "--time", fmt.Sprint(midway))
+	b.check(restored, midway)
+}
+
+func TestSwitchoverCarriesEveryKindOfData(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	options := cluster.Options{StoreConfig: allow(url) + quickFeed}
+	p := newPair(url, start(t, kvrpcpb.APIVersion_V2, options), start(t, kvrpcpb.APIVersion_V2, options))
+	put := func(name string) {
+		p.primary.ctl("keyspace", "create", name)
+		p.primary.ctl("txn", "put", "--keyspace", name, "key", name)
+		p.primary.ctl("--api-version=v2", "raw", "put", "key", name)
+		_, err := p.primary.etcd().Put(p.primary.ctx, "/app/key", name)
+		must(t, err)
+	}
+	check := func(name string) {
+		contains(t, p.primary.ctl("txn", "get", "--keyspace", name, "key"), name)
+		contains(t, p.primary.ctl("--api-version=v2", "raw", "get", "key"), name)
+		found, err := p.primary.etcd().Get(p.primary.ctx, "/app/key")
+		must(t, err)
+		contains(t, fmt.Sprint(found.Kvs), name)
+	}
+	for _, name := range []string{"there", "back"} {
+		put(name)
+		p.switchOver()
+		check(name)
+		p.catchUp()
+	}
+
+	// A failover drops what the log lacks, and a reload drops it from the old primary too.
+	p.writers[p.primary].kill()
+	p.primary.ctl("txn", "put", "--keyspace=back", "key", "lost")
+	p.primary.ctl("access", "grant", "lost", "--keyspace=back")
+	contains(t, p.standby.ctl("standby", "promote", url, "--accept-loss"), "are lost")
+	p.primary, p.standby = p.standby, p.primary
+	check("back")
+	put("later")
+	p.writers[p.standby] = p.standby.launch(p.standby.command("standby", "follow", url, "--reload"))
+	p.catchUp()
+	p.switchOver()
+	check("later")
+	contains(t, p.primary.ctl("txn", "get", "--keyspace=back", "key"), "back")
+	require.NotContains(t, p.primary.ctl("access", "status"), "lost")
+
+	// The next keyspace of the new primary would get the id of this one.
+	p.writers[p.primary] = p.primary.followInto(url)
+	p.catchUp()
+	contains(t, p.primary.ctl("backup", "status"), "no raw keys: the backups have them")
+	p.writers[p.primary].kill()
+	put("lost")
+	p.standby.ctl("standby", "promote", url, "--accept-loss")
+	p.primary.refuses("nothing was deleted", "standby", "follow", url, "--reload")
+	check("lost")
+}
+
+func TestReloadSparesADetachedPrimary(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	p.switchOver()
+	p.catchUp()
+	first.ctl("standby", "promote", url, "--detach")
+	first.ctl("txn", "put", "a", "1")
+	first.ctl("standby", "follow", url, "--reload")
+	contains(t, first.pairs(), "a 1")
+}
+
+func TestSwitchoverNeedsTheStandbysFormat(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	held := start(t, kvrpcpb.APIVersion_V1, cluster.Options{StoreConfig: allow(url), PDConfig: "hold-cluster-format = true"})
+	p := newPair(url, single(t, allow(url)+quickFeed), held)
+	held.refuses("cluster format", "standby", "switchover", url)
+	p.primary.ctl("txn", "put", "a", "1")
+}
+
+func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)))
+	p.writers[first].kill()
+	p.standby.refuses("does not answer", "standby", "switchover", url)
+	first.ctl("raw", "put", "cache", "1")
+	p.writers[first] = first.followInto(url, "--only=txn")
+	p.standby.refuses("raw keys would be lost", "standby", "switchover", url)
+	first.ctl("txn", "put", "a", "2")
+	p.catchUp()
+	contains(t, p.standby.pairs(), "a 2")
+	p.standby.refuses("is a standby", "txn", "put", "a", "3")
+}
