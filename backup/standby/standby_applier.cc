@@ -61,7 +61,10 @@ absl::Status StandbyApplier::ApplyIncrement(const Manifest& increment) {
   // volumes.
   if (standby().position != increment.parent_ts) {
     progress_.Note("reads pause while the data is compared with the backup");
-    ASSIGN_OR_RETURN(const Checksum found, MeasureAt(plan.compared, increment.ts));
+    // A standby that was made after that time has a later safe point, but no later versions.
+    ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
+    const uint64_t ts = std::max(increment.ts, standby().pending_ts <= increment.ts ? now : 0);
+    ASSIGN_OR_RETURN(const Checksum found, MeasureAt(plan.compared, ts));
     if (found != plan.steps.back().checksum)
       return OutOfRange("its data differs from that of backup {}", increment.name);
   }

@@ -149,7 +149,10 @@ var basicGroups = []Group{{
 		"locks: reads do not raise max_ts",
 		"careless: a two-phase lock has no floor",
 		"gc: drops the last put like a delete",
-		"placement: no split at a rule's boundary")}},
+		"placement: no split at a rule's boundary")},
+		{Name: "drill_mutants", Load: Alone, Command: `"$BIN/sim-mutants" --drill --jobs "$JOBS" ` + quote(
+			"drill: a primary hands over without stopping writes",
+			"drill: a watch resumes in another history")}},
 }, {
 	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 3, ColdMinutes: 4,
 	Paths:  words("operator/ charts/ lib/http/ VERSION"),

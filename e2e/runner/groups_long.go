@@ -87,7 +87,8 @@ func longGroups() []Group {
 	}, {
 		Name: "long-mutants", About: "every mutant and probe of the simulator, in up to 1,000 seeds", Minutes: 120, ColdMinutes: 6,
 		Debian: words("python3"), Targets: words("sim-mutants"),
-		Suites: []Suite{{Name: "mutants", Command: `"$BIN/sim-mutants" --jobs "$JOBS" --seeds 1000`}},
+		Suites: []Suite{{Name: "mutants", Command: `"$BIN/sim-mutants" --jobs "$JOBS" --seeds 1000`},
+			{Name: "drill_mutants", Command: `"$BIN/sim-mutants" --drill --jobs "$JOBS" --seeds 1000`}},
 	}, strictOperations(), largeKubernetes()}
 	for i, g := range groups {
 		groups[i].Long = true
