@@ -61,7 +61,8 @@ absl::StatusOr<Manifest> Manifest::Decode(const std::string& text) {
     const nlohmann::json json = ParseShallow(text);
     if (json.at("format") < 1 || json.at("format") > kBackupFormat)
       return Unimplemented("its manifest has a format that this version does not know");
-    if (json.at("sha256") != DigestOf(json.at("backup")))
+    const int format = FormatOfGeneration(json.at("backup").value("generation", uint64_t{0}));
+    if (json.at("sha256") != DigestOf(json.at("backup")) || json.at("format") > format)
       return DataLoss("its manifest was altered");
     return json.at("backup").get<Manifest>();
   } catch (const nlohmann::json::exception&) {
