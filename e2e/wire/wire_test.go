@@ -70,6 +70,7 @@ var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"FormatFields":       {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
 	"KeyKindFields":      {"pdpb.StoreHeartbeatRequest", "pdpb.SplitID"},
 	"StandbyFields":      {"pdpb.GetAllKeyspacesGCStatesResponse"},
+	"FenceFields":        {"kvrpcpb.PrepareFlashbackToVersionRequest", "kvrpcpb.FlashbackToVersionRequest", "raft_cmdpb.PrepareFlashbackRequest", "metapb.Region"},
 	"VersionFields":      {"import_sstpb.WriteBatch"},
 	"SubscriptionFields": {"cdcpb.ChangeDataRequest"},
 	"KnownLockFields":    {"kvrpcpb.Context"},

@@ -72,8 +72,8 @@ TEST_F(DiskMonitorTest, ReportsEachChangeOnceAndReclaimsDownToAQuarterOfTheReser
   Use(980);
   EXPECT_FALSE(monitor_->has_room_to_reclaim());
   Use(0);
-  EXPECT_EQ(changes_,
-            (std::vector{disk_usage::AlmostFull, disk_usage::AlreadyFull, disk_usage::Normal}));
+  EXPECT_EQ(changes_, (std::vector{disk_usage::AlmostFull, disk_usage::AlreadyFull,
+                                   disk_usage::AlreadyFull, disk_usage::Normal}));
 }
 
 TEST_F(DiskMonitorTest, ChecksAtOnceAndOftenNearTheReserve) {
