@@ -18,6 +18,10 @@ struct Fiber {
           getcontext(&context) == 0);
     context.uc_stack = {.ss_sp = stack, .ss_flags = 0, .ss_size = kStackBytes};
     context.uc_link = &caller;
+#ifdef __x86_64__
+    // tcmalloc's stack traces would follow it into the creator's stack, which may be gone by then.
+    context.uc_mcontext.gregs[REG_RBP] = 0;
+#endif
     makecontext(&context, reinterpret_cast<void (*)()>(&Run), 1,
                 this);  // glibc passes whole pointers.
   }
