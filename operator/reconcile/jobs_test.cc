@@ -371,6 +371,7 @@ TEST_F(Standby, IsReadyWhileItCanBeRead) {
 }
 
 TEST_F(Standby, BackupsAndTidbWaitForThePromotion) {
+  max_running_ = 2;  // The log goes on at once, beside the first backup.
   Schedule("hourly", "0 * * * *").continuous = true;
   seen_.cluster.spec.tidb.emplace().image = "tidb:8";
   Report({seen_.now, 4, true});
