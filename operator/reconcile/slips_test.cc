@@ -37,6 +37,7 @@ std::vector<Slip> AllSlips() {
       {"/paused", true, kHarmless},
       {"/stopped", false, kHarmless},
       {"/deletionPolicy", "Delete", kHarmless},
+      {"/promotion", json(R"({"number": 1})"), kHarmless},
       {"/claimRetention", json(R"({"whenScaled": "Retain", "whenDeleted": "Delete"})"), kHarmless},
       {"/maxReplicas", 0, kRefused},
       {"/maxReplicas", 9, kHarmless},
