@@ -60,7 +60,10 @@ class SnapshotRead::Rows {
 
 SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
                            SnapshotOptions options)
-    : reader_(reader), options_(options), level_(context.isolation_level()) {
+    : reader_(reader),
+      options_(options),
+      level_(context.isolation_level()),
+      stale_(context.stale_read()) {
   if (context.resolved_locks().empty() && context.committed_locks().empty()) return;
   const auto known = ExtensionOf<replicapb::KnownLockFields>(context);
   AddTransactions(context.resolved_locks(), known.resolved_primaries(), &resolved_);
@@ -191,8 +194,11 @@ bool SnapshotRead::Matters(const TxnKey& key, const LockRecord& lock) {
 bool SnapshotRead::MayCommitBefore(const TxnKey& key, const LockRecord& lock) const {
   // While its primary is locked a transaction has not committed, unless it does so asynchronously.
   if (options_.ts == kMaxTimestamp) return lock.primary != key.plain || lock.async_commit;
-  return lock.start_ts <= options_.ts && lock.min_commit_ts <= options_.ts &&
-         lock.commit_floor < options_.ts;
+  if (lock.start_ts > options_.ts || lock.min_commit_ts > options_.ts) return false;
+  if (lock.commit_floor < options_.ts) return true;
+  // The floor depends on when the store last heard from PD.  So that an ordinary read does not, it
+  // reports the lock, as in TiKV, until its client has asked about the transaction.
+  return !stale_ && !HasTransaction(resolved_, lock) && !HasTransaction(committed_, lock);
 }
 
 // Whether what the client says of the lock's start may be true of another transaction.

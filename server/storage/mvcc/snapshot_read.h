@@ -64,6 +64,7 @@ class SnapshotRead {
   MvccReader* const reader_;
   const SnapshotOptions options_;
   const kvrpcpb::IsolationLevel level_;
+  const bool stale_;
   // Transactions that will not commit before the read, and those that have.
   TxnSet resolved_;
   TxnSet committed_;

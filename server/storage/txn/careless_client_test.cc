@@ -129,9 +129,20 @@ TEST_F(CarelessClientTest, NoCommitLandsBelowWhatWasClosedBeforeItsPrewrite) {
   PdReaches(100);
   ASSERT_EQ(Call<PrewriteResponse>(Puts(10, {"a"})).errors_size(), 0);
   EXPECT_EQ(Commit(10, 100, "a").error().commit_ts_expired().min_commit_ts(), 101u);
-  EXPECT_FALSE(Call<GetResponse>(GetAt(100, "a")).has_error()) << "a read there passes the lock";
   EXPECT_EQ(Check(10, "a").lock_info().min_commit_ts(), 0u) << "readers still may not push it";
   EXPECT_FALSE(Commit(10, 101, "a").has_error());
+}
+
+TEST_F(CarelessClientTest, AFloorHidesALockOnlyFromStaleReadsAndClientsThatHaveAsked) {
+  PdReaches(100);
+  Prewrite(10, "a", "a");
+  GetRequest read = GetAt(100, "a");
+  EXPECT_TRUE(Call<GetResponse>(read).error().has_locked());
+  read.mutable_context()->set_stale_read(true);
+  EXPECT_TRUE(Call<GetResponse>(read).not_found());
+  read.mutable_context()->set_stale_read(false);
+  read.mutable_context()->add_committed_locks(10);
+  EXPECT_TRUE(Call<GetResponse>(read).not_found());
 }
 
 TEST_F(CarelessClientTest, LocksHaveNoFloorBeforeTheClusterFormatDoes) {
