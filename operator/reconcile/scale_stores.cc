@@ -71,8 +71,12 @@ void ScaleStores(Pass& pass) {
     const int64_t missing = group.replicas() - static_cast<int64_t>(staying.size());
     if (missing > 0) {
       AddStores(pass, &group, missing);
-    } else if (missing < 0 && !any_leaving && pass.seen.pd) {
-      Store* store = PickLeaving(pass, staying);
+    } else if (missing < 0 && pass.seen.pd) {
+      // A removal waits for new stores to come up, so an unwanted new one must not wait for it.
+      const auto unused = std::ranges::find_if(
+          staying, [](const Store* store) { return store->id.empty() && store->pd == nullptr; });
+      if (any_leaving && unused == staying.end()) continue;
+      Store* store = any_leaving ? *unused : PickLeaving(pass, staying);
       store->Leave(api::kScaled);
       any_leaving = true;
     }

@@ -195,6 +195,17 @@ class WatchedCluster {
   World world;
 };
 
+TEST(Slips, AnUnwantedStoreThatNeverStartedHoldsUpNoRemoval) {
+  WatchedCluster cluster(3);
+  cluster.Set({{"/tikv/0/replicas", 4, Outcome::kCarriedOut}});
+  cluster.Run();
+  cluster.Set({{"/tikv/0/name", "tikw", Outcome::kCarriedOut},
+               {"/tikv/0/podTemplate", Json::parse(R"({"spec": {"nodeSelecter": {}}})"),
+                Outcome::kRefused}});
+  cluster.Run(30);
+  cluster.TakeBack();
+}
+
 // With one PD member, where any restart would be an outage.
 TEST(Slips, ThatAreRefusedTouchNoPod) {
   const WatchedCluster begin(1);
