@@ -124,7 +124,7 @@ absl::StatusOr<RegionLeader> ClusterLink::Locate(const std::string& key) {
   return RegionLeader{found->region(), found->leader(), store.store().address()};
 }
 
-absl::StatusOr<std::vector<std::string>> ClusterLink::Boundaries(const RangeSet::Range& range) {
+absl::StatusOr<std::vector<std::string>> ClusterLink::Boundaries(const KeyRange& range) {
   pdpb::ScanRegionsRequest request;
   request.set_start_key(range.start);
   request.set_end_key(range.end);
@@ -147,16 +147,14 @@ bool ClusterLink::EncodesKeys(const std::string& part) const {
   return part != kRawPart || api_ == kvrpcpb::V2;
 }
 
-RangeSet::Range ClusterLink::StoredRange(const std::string& part,
-                                         const RangeSet::Range& range) const {
+KeyRange ClusterLink::StoredRange(const std::string& part, const KeyRange& range) const {
   const auto stored = [&](const std::string& key) {
     return key.empty() || !EncodesKeys(part) ? key : EncodeMemcomparable(key);
   };
   return {stored(range.start), stored(range.end)};
 }
 
-absl::StatusOr<RangeSet::Range> ClusterLink::UserRange(const std::string& part,
-                                                       RangeSet::Range range) const {
+absl::StatusOr<KeyRange> ClusterLink::UserRange(const std::string& part, KeyRange range) const {
   for (std::string* bound : {&range.start, &range.end}) {
     if (bound->empty() || !EncodesKeys(part)) continue;
     std::string_view rest = *bound;

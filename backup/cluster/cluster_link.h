@@ -100,13 +100,13 @@ class ClusterLink {
   // `key` is in the form of region boundaries.  Unavailable while PD knows no leader.
   absl::StatusOr<RegionLeader> Locate(const std::string& key);
   // Those strictly within the range, ascending.
-  absl::StatusOr<std::vector<std::string>> Boundaries(const RangeSet::Range& range);
+  absl::StatusOr<std::vector<std::string>> Boundaries(const KeyRange& range);
   bool IsAlive(const metapb::Store& store);
 
   // Between the user keys of a backup's part and the form of region boundaries.
   bool EncodesKeys(const std::string& part) const;
-  RangeSet::Range StoredRange(const std::string& part, const RangeSet::Range& range) const;
-  absl::StatusOr<RangeSet::Range> UserRange(const std::string& part, RangeSet::Range range) const;
+  KeyRange StoredRange(const std::string& part, const KeyRange& range) const;
+  absl::StatusOr<KeyRange> UserRange(const std::string& part, KeyRange range) const;
 
   absl::StatusOr<uint64_t> Timestamp();
   // Returns the first of so many consecutive ones.

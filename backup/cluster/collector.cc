@@ -67,7 +67,7 @@ class Collector {
         collection_(*collection),
         meta_(*meta),
         request_(collection->request),
-        missing_(RangeSet(RangeSet::Range{request_.start_key(), request_.end_key()})
+        missing_(RangeSet(KeyRange{request_.start_key(), request_.end_key()})
                      .Intersection(collection->ranges)) {
     for (const backup::BackupRange& range : meta_.ranges())
       missing_.Remove({range.start_key(), range.end_key()});
@@ -123,8 +123,7 @@ class Collector {
 
   // An upstream store panics if it cannot decode a boundary of a region that it is to back up.
   absl::Status CheckBoundaries() {
-    const RangeSet::Range hull{missing_.ranges().begin()->first,
-                               missing_.ranges().rbegin()->second};
+    const KeyRange hull{missing_.ranges().begin()->first, missing_.ranges().rbegin()->second};
     ASSIGN_OR_RETURN(const auto keys, cluster_.Boundaries(cluster_.StoredRange(kTxnPart, hull)));
     for (const std::string& key : keys) {
       RETURN_IF_ERROR(Annotate(cluster_.UserRange(kTxnPart, {key, ""}).status(),
@@ -177,7 +176,7 @@ class Collector {
   absl::Status OnResponse(const std::string& store, const backup::BackupResponse& response) {
     if (response.has_error()) return OnError(store, response.error());
     // Two stores answer for the same keys if the leader has moved in between.
-    const RangeSet::Range range{response.start_key(), response.end_key()};
+    const KeyRange range{response.start_key(), response.end_key()};
     if (!missing_.Contains(range)) return absl::OkStatus();
     missing_.Remove(range);
     backup::BackupRange* done = meta_.add_ranges();
@@ -281,8 +280,8 @@ absl::StatusOr<bool> FindsData(ClusterLink* cluster, Collection collection) {
 }
 
 absl::StatusOr<bool> HasRecords(ClusterLink* cluster, const std::string& cf,
-                                const RangeSet::Range& range) {
-  const RangeSet::Range keys =
+                                const KeyRange& range) {
+  const KeyRange keys =
       cluster->EncodesKeys(kRawPart) ? range : cluster->StoredRange(kTxnPart, range);
   backup::BackupRequest request = NewBackupRequest(*cluster, kRawPart, 0);
   request.set_cf(cf);

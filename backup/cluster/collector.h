@@ -37,7 +37,6 @@ absl::StatusOr<ChecksumMap> ComputeChecksums(ClusterLink* cluster, Collection co
 absl::StatusOr<bool> FindsData(ClusterLink* cluster, Collection collection);
 // Whether the column family "write" or "lock" has anything for these transactional keys, even a
 // deletion.  REQUIRES: the cluster is_current(), or it is "write" under API V1.
-absl::StatusOr<bool> HasRecords(ClusterLink* cluster, const std::string& cf,
-                                const RangeSet::Range& range);
+absl::StatusOr<bool> HasRecords(ClusterLink* cluster, const std::string& cf, const KeyRange& range);
 
 }  // namespace tikv::client

@@ -12,8 +12,7 @@
 namespace tikv::client {
 namespace {
 
-absl::Status VisitInParallel(ClusterLink* cluster, const RangeSet::Range& range,
-                             RegionVisitor visit) {
+absl::Status VisitInParallel(ClusterLink* cluster, const KeyRange& range, RegionVisitor visit) {
   constexpr size_t kThreads = 32;
   ASSIGN_OR_RETURN(std::vector<std::string> bounds, cluster->Boundaries(range));
   bounds.insert(bounds.begin(), range.start);
@@ -66,7 +65,7 @@ absl::StatusOr<std::vector<kvrpcpb::LockInfo>> FirstLocks(ClusterLink* cluster,
 
 // OK if the region lies within the range.  Else it is split, and must be looked up again.
 absl::Status SplitAtEnds(ClusterLink* cluster, const metapb::Region& region,
-                         const RangeSet::Range& range) {
+                         const KeyRange& range) {
   pdpb::SplitRegionsRequest request;
   request.set_retry_limit(3);
   if (region.start_key() < range.start) request.add_split_keys(range.start);
@@ -78,20 +77,18 @@ absl::Status SplitAtEnds(ClusterLink* cluster, const metapb::Region& region,
 
 }  // namespace
 
-absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVisitor visit) {
+absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit) {
   std::optional<MonotonicTime> failing_since;
   for (;;) {
     const absl::StatusOr<RegionLeader> leader = cluster->Locate(range.start);
     absl::Status status = leader.status();
-    RangeSet::Range share = range;
+    KeyRange share;
     if (leader.ok()) {
-      if (RangeSet::EndsBefore(leader->region.end_key(), range.end))
-        share.end = leader->region.end_key();
+      share = range.Within({range.start, leader->region.end_key()});
       status = Annotate(visit(*leader, share),
                         fmt::format("store {} at {}", leader->peer.store_id(), leader->address));
     }
-    if (status.ok() && share.end != range.end) {
-      range.start = share.end;
+    if (status.ok() && range.Skip(share)) {
       failing_since.reset();
       continue;
     }
@@ -115,16 +112,16 @@ absl::Status StatusOf(const errorpb::Error& error) {
   return absl::UnavailableError(error.message());
 }
 
-absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence,
+absl::Status SetFence(ClusterLink* cluster, const KeyRange& range, Fence fence,
                       absl::FunctionRef<absl::Status()> check) {
   kvrpcpb::PrepareFlashbackToVersionRequest request;
   request.set_start_ts(fence.token);
   protocol::DeclareFence(&request, fence.kind);
   ASSIGN_OR_RETURN(const uint32_t kinds, cluster->KeyKinds());
-  RangeSet::Range fenced = range;
+  KeyRange fenced = range;
   if (cluster->separates_kinds() && (kinds & protocol::kTxnKeys) != 0)
     fenced = {DecodableBefore(range.start), DecodableAfter(range.end)};
-  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
+  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const KeyRange&) {
     RETURN_IF_ERROR(SplitAtEnds(cluster, leader.region, fenced));
     RETURN_IF_ERROR(check());
     return CallLeader<kvrpcpb::PrepareFlashbackToVersionResponse>(
@@ -132,21 +129,21 @@ absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, Fence 
   });
 }
 
-absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence) {
+absl::Status LiftFence(ClusterLink* cluster, const KeyRange& range, Fence fence) {
   kvrpcpb::FlashbackToVersionRequest request;
   request.set_start_ts(fence.token);
   protocol::DeclareFence(&request, fence.kind);
-  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const RangeSet::Range&) {
+  return VisitInParallel(cluster, range, [&](const RegionLeader& leader, const KeyRange&) {
     const absl::Status lifted = CallLeader<kvrpcpb::FlashbackToVersionResponse>(
         cluster, leader, "KvFlashbackToVersion", request);
     return absl::IsAborted(lifted) ? absl::OkStatus() : lifted;
   });
 }
 
-absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
-                         const RangeSet::Range& range, uint64_t token) {
-  const auto clear = [&](const RegionLeader& leader, const RangeSet::Range& share) -> absl::Status {
-    ASSIGN_OR_RETURN(const RangeSet::Range keys, cluster->UserRange(part, share));
+absl::Status ClearFenced(ClusterLink* cluster, const std::string& part, const KeyRange& range,
+                         uint64_t token) {
+  const auto clear = [&](const RegionLeader& leader, const KeyRange& share) -> absl::Status {
+    ASSIGN_OR_RETURN(const KeyRange keys, cluster->UserRange(part, share));
     const auto over_keys = [&](auto request) {
       request.set_start_key(keys.start);
       request.set_end_key(keys.end);
@@ -164,7 +161,7 @@ absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
 
 absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const RangeSet& ranges,
                        uint64_t token) {
-  const RangeSet raw(RangeSet::Range{protocol::KeyspacePrefix(protocol::kRawKeyMode, 0), "s"});
+  const RangeSet raw(KeyRange{protocol::KeyspacePrefix(protocol::kRawKeyMode, 0), "s"});
   RangeSet keys = ranges;
   if (cluster->api() == kvrpcpb::V2 && part == kRawPart) keys = keys.Intersection(raw);
   if (cluster->api() == kvrpcpb::V2 && part != kRawPart) keys.Remove({"r", "s"});
@@ -175,7 +172,7 @@ absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const Rang
 
 absl::Status EndAllTransactions(ClusterLink* cluster, absl::FunctionRef<absl::Status()> check) {
   return VisitInParallel(
-      cluster, {}, [&](const RegionLeader& leader, const RangeSet::Range&) -> absl::Status {
+      cluster, {}, [&](const RegionLeader& leader, const KeyRange&) -> absl::Status {
         for (;;) {
           ASSIGN_OR_RETURN(auto locks, FirstLocks(cluster, leader));
           if (locks.empty()) return absl::OkStatus();

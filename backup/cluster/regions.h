@@ -9,9 +9,9 @@
 namespace tikv::client {
 
 // Gets a region and its share of the range.  After Unavailable, the region is looked up again.
-using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const RangeSet::Range&)>;
+using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const KeyRange&)>;
 // In ascending order.  Gives up after the cluster's patience without progress.
-absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVisitor visit);
+absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit);
 
 // A plain value.
 struct Fence {
@@ -27,13 +27,13 @@ absl::Status StatusOf(const errorpb::Error& error);
 // Splits regions at the range's ends, and keeps clients out of it (protocol/fence.h).  Where
 // boundaries must be decodable, the fence reaches to the nearest keys that are.
 // An error from `check`, which is called from several threads before each region, ends it.
-absl::Status SetFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence,
+absl::Status SetFence(ClusterLink* cluster, const KeyRange& range, Fence fence,
                       absl::FunctionRef<absl::Status()> check);
 // Leaves the fences of higher tokens alone.
-absl::Status LiftFence(ClusterLink* cluster, const RangeSet::Range& range, Fence fence);
+absl::Status LiftFence(ClusterLink* cluster, const KeyRange& range, Fence fence);
 // Deletes all data of a part (kTxnPart or kRawPart) behind that fence.
-absl::Status ClearFenced(ClusterLink* cluster, const std::string& part,
-                         const RangeSet::Range& range, uint64_t token);
+absl::Status ClearFenced(ClusterLink* cluster, const std::string& part, const KeyRange& range,
+                         uint64_t token);
 
 // The same for ranges of user keys, which may span both kinds of data.
 absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const RangeSet& ranges,

@@ -117,7 +117,7 @@ absl::Status RestoreClaim::TakeOver(std::map<std::string_view, std::string> also
   ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
   state_.token = protocol::FenceToken(OwnFence().kind, now);
   RETURN_IF_ERROR(Save(std::move(also)));
-  absl::Status fenced = ForEachRange([this](const std::string&, const RangeSet::Range& range) {
+  absl::Status fenced = ForEachRange([this](const std::string&, const KeyRange& range) {
     return SetFence(cluster_, range, OwnFence(), [this] { return Check(); });
   });
   ASSIGN_OR_RETURN(const RestoreClaim latest, Read(cluster_, scope_));
@@ -153,7 +153,7 @@ absl::Status RestoreClaim::Abort(bool clear) {
     if (state_.standby)
       RETURN_IF_ERROR(cluster_->RaiseTimestamp(std::max(standby().position, standby().pending_ts)));
     if (clear && written) {
-      RETURN_IF_ERROR(ForEachRange([this](const std::string& part, const RangeSet::Range& range) {
+      RETURN_IF_ERROR(ForEachRange([this](const std::string& part, const KeyRange& range) {
         return ClearFenced(cluster_, part, range, fence());
       }));
     }
@@ -167,13 +167,13 @@ absl::Status RestoreClaim::Abort(bool clear) {
 }
 
 absl::Status RestoreClaim::Lift() {
-  return ForEachRange([this](const std::string&, const RangeSet::Range& range) {
+  return ForEachRange([this](const std::string&, const KeyRange& range) {
     return LiftFence(cluster_, range, OwnFence());
   });
 }
 
 absl::Status RestoreClaim::ForEachRange(
-    absl::FunctionRef<absl::Status(const std::string&, const RangeSet::Range&)> action) {
+    absl::FunctionRef<absl::Status(const std::string&, const KeyRange&)> action) {
   if (fence() == 0) return absl::OkStatus();
   for (const auto& [part, ranges] : state_.destinations) {
     for (const auto& [start, end] : ranges.ranges())

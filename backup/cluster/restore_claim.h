@@ -55,7 +55,7 @@ class RestoreClaim {
   absl::Status Clear();
   absl::Status Lift();
   absl::Status ForEachRange(
-      absl::FunctionRef<absl::Status(const std::string& part, const RangeSet::Range&)> action);
+      absl::FunctionRef<absl::Status(const std::string& part, const KeyRange&)> action);
 
   ClusterLink* cluster_;
   Scope scope_;

@@ -13,7 +13,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, write
 
 namespace {
 
-RangeSet::Range RangeOfLastKey(const LogWriterRecord& record) {
+KeyRange RangeOfLastKey(const LogWriterRecord& record) {
   const std::string key = Unhex(record.last_key).value_or("");
   return {key, key + '\0'};
 }
@@ -115,7 +115,7 @@ absl::StatusOr<bool> LogLineage::StoresRestarted() {
 
 absl::Status LogLineage::CheckLastRow() {
   if (record_.last_key.empty()) return absl::OkStatus();
-  const RangeSet::Range key = RangeOfLastKey(record_);
+  const KeyRange key = RangeOfLastKey(record_);
   ASSIGN_OR_RETURN(const ChecksumMap found,
                    ComputeChecksums(&cluster_, {NewBackupRequest(cluster_, kTxnPart, record_.ts),
                                                 RangeSet(key)}));

@@ -28,14 +28,14 @@ std::string Checksum::Text() const {
 }
 
 std::pair<ChecksumMap::Iterator, ChecksumMap::Iterator> ChecksumMap::Overlapping(
-    const RangeSet::Range& range) {
+    const KeyRange& range) {
   auto first = segments_.upper_bound(range.start);
   if (first != segments_.begin() && RangeSet::Before(range.start, std::prev(first)->second.end))
     --first;
   return {first, range.end.empty() ? segments_.end() : segments_.lower_bound(range.end)};
 }
 
-void ChecksumMap::Add(RangeSet::Range range, Checksum sum) {
+void ChecksumMap::Add(KeyRange range, Checksum sum) {
   if (!RangeSet::Before(range.start, range.end)) range = {};  // The total must stay right.
   const auto [first, last] = Overlapping(range);
   for (auto it = first; it != last; ++it) {

@@ -39,7 +39,7 @@ class ChecksumMap {
   const std::map<std::string, Segment>& segments() const { return segments_; }
 
   // `range` and the segments that overlap it become one segment.
-  void Add(RangeSet::Range range, Checksum sum);
+  void Add(KeyRange range, Checksum sum);
   void Add(const ChecksumMap& more);
   // Removes the segments that overlap `ranges`.  Returns their keys together with `ranges`.
   RangeSet Remove(const RangeSet& ranges);
@@ -52,7 +52,7 @@ class ChecksumMap {
 
  private:
   using Iterator = std::map<std::string, Segment>::iterator;
-  std::pair<Iterator, Iterator> Overlapping(const RangeSet::Range& range);
+  std::pair<Iterator, Iterator> Overlapping(const KeyRange& range);
 
   std::map<std::string, Segment> segments_;
 };

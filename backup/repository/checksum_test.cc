@@ -25,8 +25,8 @@ TEST(ChecksumMapTest, RemovesWholeSegmentsAndKeepsTheRestRight) {
   for (unsigned seed = 0; seed < 500; ++seed) {
     std::mt19937_64 random(seed);
     const auto around = [&](size_t key) {
-      return RangeSet::Range{Bound(key - std::min(key, random() % 2)),
-                             Bound(std::min(kTestKeys, key + 1 + random() % 2))};
+      return KeyRange{Bound(key - std::min(key, random() % 2)),
+                      Bound(std::min(kTestKeys, key + 1 + random() % 2))};
     };
     ChecksumMap map;
     std::map<size_t, Checksum> by_key;
@@ -57,8 +57,8 @@ TEST(ChecksumMapTest, MatchesAcrossDifferentBoundaries) {
   coarse.Add({"", "c"}, {3, 2, 2});
   EXPECT_TRUE(fine.Matches(coarse, {}));
   fine.Add({"x", ""}, {4, 1, 1});
-  EXPECT_FALSE(fine.Matches(coarse, RangeSet(RangeSet::Range{"a", "x"})));
-  EXPECT_TRUE(fine.Matches(coarse, RangeSet(RangeSet::Range{"y", "z"})));
+  EXPECT_FALSE(fine.Matches(coarse, RangeSet(KeyRange{"a", "x"})));
+  EXPECT_TRUE(fine.Matches(coarse, RangeSet(KeyRange{"y", "z"})));
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ nlohmann::json RangeJson(const std::string& start, const std::string& end) {
   return {{"start", Hex(start)}, {"end", Hex(end)}};
 }
 
-RangeSet::Range RangeFromJson(const nlohmann::json& json) {
+KeyRange RangeFromJson(const nlohmann::json& json) {
   const auto key = [&](const char* name) {
     return Unhex(json.at(name).get<std::string>()).value_or("");
   };
@@ -65,7 +65,7 @@ absl::StatusOr<BackupDetails> BackupDetails::Decode(const std::string& text) {
     for (const nlohmann::json& item : json.at("checksums"))
       details.checksums.Add(RangeFromJson(item), item.at("checksum").get<Checksum>());
     for (const nlohmann::json& item : json.at("changes")) {
-      const RangeSet::Range range = RangeFromJson(item);
+      const KeyRange range = RangeFromJson(item);
       details.changes.push_back(
           {range.start, range.end, item.at("deletion"), item.at("begin_ts"), item.at("end_ts")});
     }

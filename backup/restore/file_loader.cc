@@ -88,7 +88,7 @@ class FileLoader {
   absl::Status LoadGroup(size_t index) {
     const FileGroup& group = plan_.groups[index];
     uint64_t records = 0;
-    const auto load = [&](const RegionLeader& leader, const RangeSet::Range& share) {
+    const auto load = [&](const RegionLeader& leader, const KeyRange& share) {
       const absl::StatusOr<uint64_t> loaded = LoadIntoRegion(group, leader, share);
       records += loaded.value_or(0);
       return loaded.status();
@@ -100,7 +100,7 @@ class FileLoader {
 
   // Returns the number of records.
   absl::StatusOr<uint64_t> LoadIntoRegion(const FileGroup& group, const RegionLeader& leader,
-                                          const RangeSet::Range& share) {
+                                          const KeyRange& share) {
     sst::SSTMeta meta = NewImportMeta(leader, cluster_.api());
     meta.mutable_range()->set_start(share.start);
     meta.mutable_range()->set_end(share.end);
@@ -223,7 +223,7 @@ std::vector<FileGroup> GroupFiles(const backup::BackupMeta& meta, const RangeSet
   std::vector<FileGroup> groups;
   RangeSet left = ranges;
   for (const auto& [start, files] : by_start) {
-    for (RangeSet::Range& range : left.Remove({start, files.front()->end_key()}))
+    for (KeyRange& range : left.Remove({start, files.front()->end_key()}))
       groups.push_back({files, std::move(range)});
   }
   return groups;

@@ -14,7 +14,7 @@ struct FileGroup {
   Checksum Contents() const;
 
   std::vector<const backup::File*> files;  // Of a BackupMeta; write records before their values.
-  RangeSet::Range range;
+  KeyRange range;
 };
 // Those that have keys in `ranges`, ascending.
 std::vector<FileGroup> GroupFiles(const backup::BackupMeta& meta, const RangeSet& ranges);

@@ -41,8 +41,7 @@ absl::StatusOr<bool> HasData(ClusterLink* cluster) {
   return FindsData(cluster, {NewBackupRequest(*cluster, kTxnPart, now)});
 }
 
-absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part,
-                             const RangeSet::Range& range) {
+absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part, const KeyRange& range) {
   if (part == kTxnPart) {
     ASSIGN_OR_RETURN(const bool locked, HasRecords(cluster, "lock", range));
     if (locked) return FailedPrecondition("the destination has locks; see `tikv-ctl locks --help`");

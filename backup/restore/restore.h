@@ -12,7 +12,7 @@ struct KeySelection {
 
   std::string keyspace, to_keyspace;  // "": none, or the default one under API V2.
   std::string prefix, to_prefix;      // Within the keyspaces.
-  RangeSet::Range range;              // Within the prefixes.
+  KeyRange range;                     // Within the prefixes.
 };
 
 // A plain value, which points into a Catalog.

@@ -46,16 +46,16 @@ RangeSet PlanLog(const LogPiece& log, RangeSet needed, RestorePlan* plan) {
 }  // namespace
 
 KeyMapping KeyMapping::Of(const std::string& old_prefix, const std::string& new_prefix,
-                          const RangeSet::Range& range, size_t min_end_bytes) {
+                          const KeyRange& range, size_t min_end_bytes) {
   const auto below = [&](const std::string& prefix) {
     std::string end = range.end.empty() ? PrefixEnd(prefix) : prefix + range.end;
     end.resize(std::max(end.size(), min_end_bytes));
-    return RangeSet::Range{prefix + range.start, end};
+    return KeyRange{prefix + range.start, end};
   };
   return {old_prefix, new_prefix, below(old_prefix), below(new_prefix)};
 }
 
-RangeSet::Range KeyMapping::Apply(const RangeSet::Range& range) const {
+KeyRange KeyMapping::Apply(const KeyRange& range) const {
   const auto move = [this](const std::string& key) {
     return key.starts_with(old_prefix) ? new_prefix + key.substr(old_prefix.size()) : to.end;
   };

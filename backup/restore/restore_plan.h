@@ -13,14 +13,14 @@ struct KeyMapping {
   // Of `range` with `old_prefix` before both of its ends.  An empty end is that of the prefix.
   // `min_end_bytes` pads such an end with zeros, so that it is the next keyspace's start.
   static KeyMapping Of(const std::string& old_prefix, const std::string& new_prefix,
-                       const RangeSet::Range& range, size_t min_end_bytes);
+                       const KeyRange& range, size_t min_end_bytes);
 
   // REQUIRES: the ranges lie within `from`.
-  RangeSet::Range Apply(const RangeSet::Range& range) const;
+  KeyRange Apply(const KeyRange& range) const;
   RangeSet Apply(const RangeSet& ranges) const;
 
   std::string old_prefix, new_prefix;
-  RangeSet::Range from, to;
+  KeyRange from, to;
 };
 
 // Loads one part of one backup.

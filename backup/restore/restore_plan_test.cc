@@ -73,7 +73,7 @@ TEST_F(RestorePlanTest, AMergedDeletionAppliesOnlyOnceItHasEnded) {
 TEST_F(RestorePlanTest, MovedKeysHaveNoChecksum) {
   const KeyMapping keys = KeyMapping::Of("a/", "\xff", {}, 0);
   EXPECT_EQ(Steps(20, keys), "f/txn[a/,a0) i/txn[a/,a0) ");
-  EXPECT_EQ(keys.Apply(RangeSet::Range{"a/x", "a0"}), (RangeSet::Range{"\xffx", ""}));
+  EXPECT_EQ(keys.Apply(KeyRange{"a/x", "a0"}), (KeyRange{"\xffx", ""}));
   EXPECT_EQ(KeyMapping::Of("x\1\1\xff", "", {}, 4).from.end, std::string("x\1\2\0", 4));
 }
 

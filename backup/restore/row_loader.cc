@@ -94,8 +94,8 @@ absl::StatusOr<size_t> LoadIntoRegion(ClusterLink* cluster, uint64_t fence,
 absl::Status LoadSorted(ClusterLink* cluster, uint64_t fence, Rows rows) {
   while (!rows.empty()) {
     const std::string key = EncodeMemcomparable(rows.front().key);
-    RETURN_IF_ERROR(VisitRegions(
-        cluster, {key, key + '\0'}, [&](const RegionLeader& leader, const RangeSet::Range&) {
+    RETURN_IF_ERROR(
+        VisitRegions(cluster, {key, key + '\0'}, [&](const RegionLeader& leader, const KeyRange&) {
           const absl::StatusOr<size_t> loaded = LoadIntoRegion(cluster, fence, leader, rows);
           rows = rows.subspan(loaded.value_or(0));
           return loaded.status();

@@ -11,7 +11,7 @@ namespace {
 std::string ZeroKey() { return {'\0'}; }
 
 RangeSet ApplicationRanges() {
-  RangeSet ranges(RangeSet::Range{ZeroKey(), ""});
+  RangeSet ranges(KeyRange{ZeroKey(), ""});
   for (const char* prefix : protocol::kReservedEtcdPrefixes)
     ranges.Remove({prefix, PrefixEnd(prefix)});
   return ranges;

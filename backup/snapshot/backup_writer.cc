@@ -188,7 +188,7 @@ absl::StatusOr<ChecksumMap> BackupWriter::WritePart(const std::string& part,
   }
   ChecksumMap checksums;
   for (const backup::File& file : meta.files()) {
-    const RangeSet::Range range{file.start_key(), file.end_key()};
+    const KeyRange range{file.start_key(), file.end_key()};
     if (collection.request.start_version() == 0) {
       checksums.Add(range, Checksum::Of(file));
     } else if (backup_.exact && file.table_metas_size() == 1) {

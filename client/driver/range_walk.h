@@ -41,7 +41,7 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
 
    private:
     typename Walker::Method::Request Build(const Target& target) override {
-      part_ = walk_->left_.Within(*target.region);
+      part_ = walk_->left_.Within(target.region->range());
       return walk_->walker_.Build(part_);
     }
     void Done(absl::Status status) override {

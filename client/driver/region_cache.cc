@@ -16,17 +16,6 @@ bool Newer(const Region& a, const Region& b) {
 
 }  // namespace
 
-KeyRange KeyRange::Within(const Region& region) const {
-  const bool ends_here = region.end.empty() || (!end.empty() && end <= region.end);
-  return {std::max(start, region.start), ends_here ? end : region.end};
-}
-
-bool KeyRange::Skip(const KeyRange& part, bool reverse) {
-  if (reverse ? part.start <= start : part.end == end) return false;
-  reverse ? end = part.start : start = part.end;
-  return true;
-}
-
 RegionPtr RegionCache::Find(std::string_view key, bool before) const {
   std::lock_guard lock(mutex_);
   const bool last = before && key.empty();

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/base/key_range.h"
 #include "proto/metapb.pb.h"
 
 namespace tikv::client {
@@ -19,22 +20,11 @@ struct Region {
   std::string start;
   std::string end;  // "": the end of the key space.
 
+  KeyRange range() const { return {start, end}; }
   bool Holds(std::string_view key) const { return key >= start && (end.empty() || key < end); }
 };
 
 using RegionPtr = std::shared_ptr<const Region>;
-
-// The wire keys [start, end) that a walk over regions has yet to visit.
-struct KeyRange {
-  std::string start;
-  std::string end;  // "": the end of the key space.
-
-  bool empty() const { return !end.empty() && start >= end; }
-  // The part that lies in `region`.
-  KeyRange Within(const Region& region) const;
-  // Drops `part`, the first one in the walk's direction.  False when nothing is left.
-  bool Skip(const KeyRange& part, bool reverse);
-};
 
 // Regions by their start, without overlaps.  Thread-safe.
 class RegionCache {

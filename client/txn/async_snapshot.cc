@@ -182,7 +182,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   void Send() {
     if (left_.empty() || pairs_.size() >= limit_ || value_bytes_ >= enough_bytes_) return Finish();
     const auto build = [this](const Region& region, StoreRequest* out) {
-      part_ = left_.Within(region);
+      part_ = left_.Within(region.range());
       asked_ = std::min(page_, limit_ - pairs_.size());
       kvrpcpb::ScanRequest* request = out->mutable_scan();
       request->set_start_key(reverse_ ? part_.end : part_.start);

@@ -21,7 +21,7 @@ class LockScan : public std::enable_shared_from_this<LockScan> {
     if (left_.empty() || locks_.size() >= limit_) return Finish();
     asked_ = std::min(limit_ - locks_.size(), context_->tuning.batch_keys);
     const auto build = [this](const Region& region, StoreRequest* out) {
-      part_ = left_.Within(region);
+      part_ = left_.Within(region.range());
       kvrpcpb::ScanLockRequest* request = out->mutable_scanlock();
       request->set_start_key(part_.start);
       request->set_end_key(part_.end);
@@ -45,7 +45,7 @@ class LockScan : public std::enable_shared_from_this<LockScan> {
       }
     }
     if (static_cast<size_t>(response.locks_size()) < asked_) {
-      return left_.Skip(part_, /*reverse=*/false) ? Send() : Finish();
+      return left_.Skip(part_) ? Send() : Finish();
     }
     left_.start = locks_.back().key() + '\0';
     Send();

@@ -68,7 +68,7 @@ void CleanUpRegions(TxnContext* context, const Cleanup& cleanup, KeyRange range,
   StoreCall call{.key = range.start,
                  .build =
                      [cleanup, range, part](const Region& region, StoreRequest* request) {
-                       *part = range.Within(region);
+                       *part = range.Within(region.range());
                        BuildCleanup(cleanup, {}, request);
                      },
                  .extra_time = context->timeout,  // A region may hold millions of locks.
@@ -78,7 +78,7 @@ void CleanUpRegions(TxnContext* context, const Cleanup& cleanup, KeyRange range,
              done = std::move(done)](const absl::StatusOr<StoreResponse>& response) mutable {
               const absl::Status status =
                   response.ok() ? CleanupStatus(*response, *context->codec) : response.status();
-              if (!status.ok() || !range.Skip(*part, /*reverse=*/false)) {
+              if (!status.ok() || !range.Skip(*part)) {
                 return std::move(done)(status);
               }
               CleanUpRegions(context, cleanup, std::move(range), std::move(done));

@@ -212,7 +212,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
     if (!status.ok()) OnFailure(std::move(status));
   }
 
-  void OnLive(uint64_t subscription, const WatchRange& range) override {
+  void OnLive(uint64_t subscription, const KeyRange& range) override {
     if (!raw_) return queue_->OnLive(subscription);
     if (announced_live_) {
       queue_->AddEvent({.kind = WatchEvent::Kind::kGap,
@@ -348,7 +348,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
   const WatchContext context_;
   const WatchOptions options_;
   const bool raw_;
-  const WatchRange range_;
+  const KeyRange range_;
   absl::Status error_;        // Final.
   std::string last_failure_;  // Of the last call for the snapshot or the log.
 

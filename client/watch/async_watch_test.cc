@@ -147,7 +147,7 @@ class AsyncWatchTest : public testing::Test, protected WatchCluster, rpc::Channe
 
   uint64_t id() const override { return 7; }
   void Timestamp(Callback<absl::StatusOr<uint64_t>> done) override { std::move(done)(100); }
-  void ScanRegions(const WatchRange& range, int limit,
+  void ScanRegions(const KeyRange& range, int limit,
                    Callback<absl::StatusOr<std::vector<PdRegion>>> done) override {
     ++scans_;
     std::vector<PdRegion> found;
@@ -175,14 +175,14 @@ class AsyncWatchTest : public testing::Test, protected WatchCluster, rpc::Channe
     held_at_ = ts;
     std::move(done)(ts < safe_point_ ? OutOfRange("passed") : absl::OkStatus());
   }
-  void Scan(const WatchRange& range, uint64_t, uint32_t limit, size_t,
+  void Scan(const KeyRange& range, uint64_t, uint32_t limit, size_t,
             Callback<absl::StatusOr<std::vector<KeyValue>>> done) override {
     if (std::exchange(scan_fails_, false)) return std::move(done)(DeadlineExceeded("no leader"));
     std::vector<KeyValue> page(pairs_.lower_bound(range.start), pairs_.end());
     page.resize(std::min<size_t>(page.size(), limit));
     std::move(done)(std::move(page));
   }
-  void ResolveLocks(const WatchRange& range, uint64_t ts, Callback<absl::Status> done) override {
+  void ResolveLocks(const KeyRange& range, uint64_t ts, Callback<absl::Status> done) override {
     resolved_locks_ += fmt::format("[{},{})@{}", range.start, range.end, ts);
     if (resolving_hangs_) return resolving_.push_back(std::move(done));
     std::move(done)(absl::OkStatus());

@@ -8,7 +8,7 @@
 
 namespace tikv::client {
 
-ChangeLog::ChangeLog(WatchRange range, uint64_t position, const ChangeLogPage& first)
+ChangeLog::ChangeLog(KeyRange range, uint64_t position, const ChangeLogPage& first)
     : range_(std::move(range)), history_(first.history), position_(position) {
   CHECK_OK(Advance(first, position));
 }

@@ -15,7 +15,7 @@ namespace tikv::client {
 class ChangeLog {
  public:
   // `first`: the whole log, read after PD has handed out `position`.
-  ChangeLog(WatchRange range, uint64_t position, const ChangeLogPage& first);
+  ChangeLog(KeyRange range, uint64_t position, const ChangeLogPage& first);
 
   uint64_t position() const { return position_; }
   // The next page needs no records from before this revision.
@@ -32,7 +32,7 @@ class ChangeLog {
                                                              uint64_t resolved_ts);
 
  private:
-  const WatchRange range_;
+  const KeyRange range_;
   const std::string history_;
   uint64_t position_;
   int64_t revision_ = 0;

@@ -21,9 +21,6 @@
 
 namespace tikv::client {
 
-// Of wire keys, unless something else is said.
-using WatchRange = RangeSet::Range;
-
 // One consistent read of PD's log of imports and range deletions, and of the items beside it.
 struct ChangeLogPage {
   struct Record {
@@ -45,7 +42,7 @@ class WatchCluster {
   virtual uint64_t id() const = 0;
   virtual void Timestamp(Callback<absl::StatusOr<uint64_t>> done) = 0;
   // The first regions that overlap `range`, which is in PD's form.  There may be holes.
-  virtual void ScanRegions(const WatchRange& range, int limit,
+  virtual void ScanRegions(const KeyRange& range, int limit,
                            Callback<absl::StatusOr<std::vector<PdRegion>>> done) = 0;
   virtual void StoreAddress(uint64_t store_id, Callback<absl::StatusOr<std::string>> done) = 0;
   // Leaves out the records that were last written before `min_revision`.
@@ -57,10 +54,10 @@ class WatchCluster {
                       Callback<absl::Status> done) = 0;
 
   // These two take and give the user's keys.  The limits are as for AsyncSnapshot::Scan.
-  virtual void Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
+  virtual void Scan(const KeyRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
                     Callback<absl::StatusOr<std::vector<KeyValue>>> done) = 0;
   // Finishes the abandoned transactions that began at or before `max_ts`.
-  virtual void ResolveLocks(const WatchRange& range, uint64_t max_ts,
+  virtual void ResolveLocks(const KeyRange& range, uint64_t max_ts,
                             Callback<absl::Status> done) = 0;
 };
 

@@ -69,7 +69,7 @@ void DriverCluster::Timestamp(Callback<absl::StatusOr<uint64_t>> done) {
   txn_.timestamps->Next(std::move(done));
 }
 
-void DriverCluster::ScanRegions(const WatchRange& range, int limit,
+void DriverCluster::ScanRegions(const KeyRange& range, int limit,
                                 Callback<absl::StatusOr<std::vector<PdRegion>>> done) {
   pdpb::ScanRegionsRequest request;
   request.set_start_key(range.start);
@@ -124,14 +124,14 @@ void DriverCluster::ReleaseGc(const std::string& name, Callback<absl::Status> do
   HoldNamed(name).Release(std::move(done));
 }
 
-void DriverCluster::Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
+void DriverCluster::Scan(const KeyRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
                          Callback<absl::StatusOr<std::vector<KeyValue>>> done) {
   AsyncSnapshot(&txn_, ts).Scan({.start = range.start, .end = range.end}, limit, std::move(done),
                                 enough_bytes);
 }
 
 // From cluster format 9 on, PD does this too, and also pushes the live transactions.
-void DriverCluster::ResolveLocks(const WatchRange& range, uint64_t max_ts,
+void DriverCluster::ResolveLocks(const KeyRange& range, uint64_t max_ts,
                                  Callback<absl::Status> done) {
   ResolveRange(&txn_, range.start, range.end, max_ts, std::move(done));
 }

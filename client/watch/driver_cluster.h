@@ -15,16 +15,16 @@ class DriverCluster final : public WatchCluster {
 
   uint64_t id() const override { return id_; }
   void Timestamp(Callback<absl::StatusOr<uint64_t>> done) override;
-  void ScanRegions(const WatchRange& range, int limit,
+  void ScanRegions(const KeyRange& range, int limit,
                    Callback<absl::StatusOr<std::vector<PdRegion>>> done) override;
   void StoreAddress(uint64_t store_id, Callback<absl::StatusOr<std::string>> done) override;
   void ReadChangeLog(int64_t min_revision, Callback<absl::StatusOr<ChangeLogPage>> done) override;
   void GcSafePoint(Callback<absl::StatusOr<uint64_t>> done) override;
   void HoldGc(const std::string& name, uint64_t ts, Duration ttl,
               Callback<absl::Status> done) override;
-  void Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
+  void Scan(const KeyRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
             Callback<absl::StatusOr<std::vector<KeyValue>>> done) override;
-  void ResolveLocks(const WatchRange& range, uint64_t max_ts, Callback<absl::Status> done) override;
+  void ResolveLocks(const KeyRange& range, uint64_t max_ts, Callback<absl::Status> done) override;
 
   // Ends what HoldGc has begun.
   void ReleaseGc(const std::string& name, Callback<absl::Status> done);

@@ -18,19 +18,19 @@ SpanMap::Spans::const_iterator SpanMap::FirstEndingAfter(const std::string& key)
   return inside ? std::prev(it) : it;
 }
 
-std::optional<RangeSet::Range> SpanMap::Unclaimed(const std::string& from) const {
+std::optional<KeyRange> SpanMap::Unclaimed(const std::string& from) const {
   const auto first = FirstEndingAfter(from);
   if (first == unclaimed_.end()) return std::nullopt;
-  return RangeSet::Range{std::max(from, first->first), unclaimed_.rbegin()->second.range.end};
+  return KeyRange{std::max(from, first->first), unclaimed_.rbegin()->second.range.end};
 }
 
-std::vector<Span> SpanMap::Claim(const RangeSet::Range& range) {
+std::vector<Span> SpanMap::Claim(const KeyRange& range) {
   std::vector<Span> claimed;
   if (!RangeSet::Before(range.start, range.end)) return claimed;
   auto it = FirstEndingAfter(range.start);
   while (it != unclaimed_.end() && RangeSet::Before(it->first, range.end)) {
     Span span = std::move(unclaimed_.extract(it++).mapped());
-    const auto leave = [&](RangeSet::Range rest) {
+    const auto leave = [&](KeyRange rest) {
       ++spans_at_[span.resolved_ts];
       Release({std::move(rest), span.resolved_ts});
     };

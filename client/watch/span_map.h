@@ -13,7 +13,7 @@ namespace tikv::client {
 
 // All rows of `range` that commit at or below `resolved_ts` have been received.
 struct Span {
-  RangeSet::Range range;
+  KeyRange range;
   uint64_t resolved_ts = 0;
 
   bool operator==(const Span&) const = default;
@@ -30,10 +30,10 @@ class SpanMap {
   uint64_t resolved_ts() const { return spans_at_.begin()->first; }
   bool all_claimed() const { return unclaimed_.empty(); }
   // The smallest range with all unclaimed keys at or after `from`, if there are any.
-  std::optional<RangeSet::Range> Unclaimed(const std::string& from) const;
+  std::optional<KeyRange> Unclaimed(const std::string& from) const;
 
   // Takes the unclaimed keys of `range`.  Neighbours are joined, at the lower of their timestamps.
-  std::vector<Span> Claim(const RangeSet::Range& range);
+  std::vector<Span> Claim(const KeyRange& range);
   // These two take claimed spans.  Advance returns false, and does nothing, unless `ts` is higher.
   bool Advance(Span* span, uint64_t ts);
   void Release(Span span);

@@ -14,9 +14,9 @@ TEST(SpanMap, ClaimsOnlyWhatIsUnclaimedAndInRange) {
   EXPECT_THAT(map.Claim({"d", "f"}), ElementsAre(Span{{"d", "f"}, 5}));
   EXPECT_THAT(map.Claim({"d", "e"}), IsEmpty());
   EXPECT_THAT(map.Claim({"h", "g"}), IsEmpty());
-  EXPECT_EQ(map.Unclaimed("e"), (RangeSet::Range{"f", ""}));
+  EXPECT_EQ(map.Unclaimed("e"), (KeyRange{"f", ""}));
   EXPECT_THAT(map.Claim({"", "g"}), ElementsAre(Span{{"b", "d"}, 5}, Span{{"f", "g"}, 5}));
-  EXPECT_EQ(map.Unclaimed("x"), (RangeSet::Range{"x", ""}));
+  EXPECT_EQ(map.Unclaimed("x"), (KeyRange{"x", ""}));
   EXPECT_THAT(map.Claim({"", ""}), ElementsAre(Span{{"g", ""}, 5}));
   EXPECT_TRUE(map.all_claimed());
   EXPECT_EQ(map.Unclaimed(""), std::nullopt);

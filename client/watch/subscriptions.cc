@@ -84,7 +84,7 @@ void Subscriptions::ScheduleSweep() {
 }
 
 void Subscriptions::Sweep() {
-  const std::optional<WatchRange> rest = spans_.Unclaimed(sweep_from_);
+  const std::optional<KeyRange> rest = spans_.Unclaimed(sweep_from_);
   if (!rest || catching_up_ >= context_.tuning.max_catch_ups) {
     sweep_ = rest ? SweepState::kThrottled : SweepState::kIdle;
     return ScheduleSweep();
@@ -101,7 +101,7 @@ void Subscriptions::OnRegions(const absl::StatusOr<std::vector<PdRegion>>& regio
   std::string reached = sweep_from_;
   for (size_t i = 0; regions.ok() && i < regions->size(); ++i) {
     const PdRegion& region = (*regions)[i];
-    const absl::StatusOr<WatchRange> part = WatchedPartOf(region.region);
+    const absl::StatusOr<KeyRange> part = WatchedPartOf(region.region);
     if (!part.ok()) return listener_.OnFailure(part.status());
     reached = part->end;
     if (region.leader.store_id() == 0) {
@@ -119,8 +119,8 @@ void Subscriptions::OnRegions(const absl::StatusOr<std::vector<PdRegion>>& regio
 }
 
 // Boundaries outside the range are not decoded: they may be keys of another kind.
-absl::StatusOr<WatchRange> Subscriptions::WatchedPartOf(const metapb::Region& region) const {
-  WatchRange part = range_;
+absl::StatusOr<KeyRange> Subscriptions::WatchedPartOf(const metapb::Region& region) const {
+  KeyRange part = range_;
   if (region.start_key() > pd_range_.start) {
     ASSIGN_OR_RETURN(part.start, context_.codec->FromPd(region.start_key()));
   }

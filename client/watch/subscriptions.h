@@ -33,7 +33,7 @@ class Subscriptions {
     virtual ~Listener() = default;
     // `live`: its catch-up is complete.  The row has the user's key.
     virtual void OnRow(uint64_t subscription, bool live, WatchRow row) = 0;
-    virtual void OnLive(uint64_t subscription, const WatchRange& range) = 0;
+    virtual void OnLive(uint64_t subscription, const KeyRange& range) = 0;
     virtual void OnEnded(uint64_t subscription) = 0;
     // A message has been dealt with, and resolved_ts() may have risen.
     virtual void OnReceived() = 0;
@@ -78,7 +78,7 @@ class Subscriptions {
   void ScheduleSweep();
   void Sweep();
   void OnRegions(const absl::StatusOr<std::vector<PdRegion>>& regions);
-  absl::StatusOr<WatchRange> WatchedPartOf(const metapb::Region& region) const;
+  absl::StatusOr<KeyRange> WatchedPartOf(const metapb::Region& region) const;
   void Subscribe(const PdRegion& region, Span span);
   Store& StoreOf(uint64_t id);
   void Connect(Store* store, const absl::StatusOr<std::string>& address);
@@ -91,8 +91,8 @@ class Subscriptions {
   void Disconnect(Store* store, const absl::Status& cause);
 
   const WatchContext& context_;
-  const WatchRange range_;
-  const WatchRange pd_range_;
+  const KeyRange range_;
+  const KeyRange pd_range_;
   const FeedOptions options_;
   Listener& listener_;
   const std::shared_ptr<FlowGate> gate_;

@@ -4,6 +4,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
+#include "lib/base/key_range.h"
 #include "lib/base/status.h"
 #include "lib/base/strong_id.h"
 #include "lib/base/version.h"
@@ -86,6 +87,17 @@ TEST(Version, ParsesAndCompares) {
 TEST(CheckDeathTest, BrokenInvariantStopsTheProcess) {
   EXPECT_DEATH(CHECK_EQ(1, 2) << "because", "1 vs 2.*because");
   CHECK_LE(StoreId(1), StoreId(2));
+}
+
+TEST(KeyRange, AWalkVisitsEachKeyOnceInEitherDirection) {
+  KeyRange left{"b", ""};
+  EXPECT_EQ(left.Within({"", "d"}), (KeyRange{"b", "d"}));
+  EXPECT_TRUE(left.Skip({"b", "d"}));
+  EXPECT_EQ(left.Within({"", "f"}), (KeyRange{"d", "f"})) << "after a merge";
+  EXPECT_TRUE(left.Skip(left.Within({"x", ""}), /*reverse=*/true));
+  EXPECT_EQ(left, (KeyRange{"d", "x"}));
+  EXPECT_FALSE(left.Skip(left.Within({})));
+  EXPECT_FALSE(left.Skip(left.Within({}), /*reverse=*/true));
 }
 
 }  // namespace

@@ -6,17 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/key_range.h"
+
 namespace tikv {
 
-// Ranges exclude their end, and an empty end means no bound.  Not thread-safe.
+// Not thread-safe.
 class RangeSet {
  public:
-  struct Range {
-    std::string start;
-    std::string end;
-    bool operator==(const Range&) const = default;
-  };
-
   static bool Before(const std::string& key, const std::string& end) {
     return end.empty() || key < end;
   }
@@ -24,29 +20,29 @@ class RangeSet {
     return !a.empty() && Before(a, b);
   }
 
-  static RangeSet All() { return RangeSet(Range()); }
+  static RangeSet All() { return RangeSet(KeyRange()); }
   RangeSet() = default;
-  explicit RangeSet(const Range& initial) { ends_[initial.start] = initial.end; }
+  explicit RangeSet(const KeyRange& initial) { ends_[initial.start] = initial.end; }
 
   bool empty() const { return ends_.empty(); }
   // The end of each range, by its start.
   const std::map<std::string, std::string>& ranges() const { return ends_; }
 
   // False for an empty range.
-  bool Contains(const Range& range) const {
+  bool Contains(const KeyRange& range) const {
     auto it = ends_.upper_bound(range.start);
     return Before(range.start, range.end) && it != ends_.begin() &&
            !EndsBefore((--it)->second, range.end);
   }
 
   // Returns the parts that it had, ascending.
-  std::vector<Range> Remove(const Range& range) {
-    std::vector<Range> removed;
+  std::vector<KeyRange> Remove(const KeyRange& range) {
+    std::vector<KeyRange> removed;
     if (!Before(range.start, range.end)) return removed;
     auto it = ends_.upper_bound(range.start);
     if (it != ends_.begin() && Before(range.start, std::prev(it)->second)) --it;
     while (it != ends_.end() && Before(it->first, range.end)) {
-      Range part{it->first, it->second};
+      KeyRange part{it->first, it->second};
       it = ends_.erase(it);
       if (part.start < range.start)
         ends_.emplace(std::exchange(part.start, range.start), range.start);
@@ -58,7 +54,7 @@ class RangeSet {
   }
 
   // Joins it with the ranges that it overlaps or touches.
-  void Add(Range range) {
+  void Add(KeyRange range) {
     if (!Before(range.start, range.end)) return;
     Remove(range);
     if (!range.end.empty()) {

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/key_range.h"
 #include "lib/engine/column_family.h"
 #include "lib/engine/write_batch.h"
 
@@ -178,12 +179,6 @@ class CompactionFilterFactory {
   virtual uint64_t ExpiresAt(std::string_view key, std::string_view value) const { return 0; }
   // False if no value of this key ever expires.
   virtual bool MayExpire(std::string_view key) const { return true; }
-};
-
-// The keys from `begin` up to but not including `end`.
-struct KeyRange {
-  std::string begin;
-  std::string end;
 };
 
 // What a range holds, roughly.

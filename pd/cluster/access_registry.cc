@@ -15,7 +15,7 @@ bool GrantsKeyspace(const Grant& grant, uint32_t id) {
 }
 
 absl::Status CheckEtcdPrefix(const std::string& prefix) {
-  const std::string_view taken = meta::ReservedPrefixIn(meta::KeyRange::Prefix(prefix));
+  const std::string_view taken = meta::ReservedPrefixIn(meta::KeySelector::Prefix(prefix));
   if (taken.empty()) return absl::OkStatus();
   return InvalidArgument(R"(an etcd prefix must not overlap "{}", which the cluster uses)", taken);
 }

@@ -28,7 +28,7 @@ class Checkers {
   void Run(const LockedState& state, int64_t tick_ms);
   // These are Patrol's Request, RequestSplitAt, Hurry, Recheck and NoticeStores.
   void CheckSoon(const LockedState& state, const KeyRange& range) {
-    patrol_.Request(state->regions, range.first, range.second);
+    patrol_.Request(state->regions, range.start, range.end);
   }
   void SplitSoon(const LockedState& state, std::string_view key) {
     patrol_.RequestSplitAt(state->regions, key);

@@ -51,7 +51,7 @@ void GcScopes::RemoveScope(uint32_t keyspace, MetaOps* ops) {
     ops->push_back(meta::Op::Delete(keys_.KeyspaceGc(kind, keyspace)));
   }
   ops->push_back(meta::Op::DeleteRange(
-      meta::KeyRange::Prefix(BarrierKey(keyspace, GcState::Barrier::kOfKeyspace, ""))));
+      meta::KeySelector::Prefix(BarrierKey(keyspace, GcState::Barrier::kOfKeyspace, ""))));
 }
 
 absl::StatusOr<GcState::TxnAdvance> GcScopes::AdvanceTxn(uint32_t scope, uint64_t target,

@@ -33,7 +33,7 @@ std::vector<std::string> SettingsWithoutRegion(const ClusterState& state) {
   }
   for (const RegionLabelRule* rule : state.labels.All()) {
     if (std::ranges::any_of(rule->ranges,
-                            [](const KeyRange& r) { return GetsNoRegion(r.first, r.second); })) {
+                            [](const KeyRange& r) { return GetsNoRegion(r.start, r.end); })) {
       names.push_back("label rule " + rule->id);
     }
   }

@@ -125,7 +125,7 @@ void KeyspaceRegistry::FinishPurge(uint32_t id, Callback<absl::Status> done) {
             meta::Op::Put(keys.LastKeyspaceId(), std::to_string(keyspaces_.LastId()))};
     for (const char* root : {"/keyspaces/tidb", "resource_group/keyspace/settings"}) {
       ops->push_back(
-          meta::Op::DeleteRange(meta::KeyRange::Prefix(fmt::format("{}/{}/", root, id))));
+          meta::Op::DeleteRange(meta::KeySelector::Prefix(fmt::format("{}/{}/", root, id))));
     }
     safe_points_->RemoveScope(state, id, ops);
     access_->DropKeyspace(state, id, ops);

@@ -153,7 +153,8 @@ std::string Loader::error() const {
 
 absl::StatusOr<StoredState> Loader::Read() {
   const Leadership& leader = parts_.leader;
-  const auto records = leader.host().meta->RangeLocal(meta::KeyRange::Prefix(leader.keys().root()));
+  const auto records =
+      leader.host().meta->RangeLocal(meta::KeySelector::Prefix(leader.keys().root()));
   absl::StatusOr<StoredState> stored =
       records.ok() ? StoredState::Decode(records->kvs, leader.keys(), leader.host().config_text,
                                          leader.NowMs())

@@ -24,7 +24,7 @@ std::string TidbMarkKey(uint32_t keyspace) {
 
 absl::StatusOr<bool> HasTidbMark(meta::MetaStore* store, uint32_t keyspace) {
   ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   store->RangeLocal(meta::KeyRange::Single(TidbMarkKey(keyspace))));
+                   store->RangeLocal(meta::KeySelector::Single(TidbMarkKey(keyspace))));
   return !found.kvs.empty();
 }
 
@@ -32,7 +32,7 @@ absl::StatusOr<std::map<std::string, uint64_t>> OldestTidbTransactions(meta::Met
                                                                        uint32_t keyspace) {
   const std::string prefix = TidbKey(keyspace, "/tidb/server/minstartts/");
   ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   store->RangeLocal(meta::KeyRange::Prefix(prefix)));
+                   store->RangeLocal(meta::KeySelector::Prefix(prefix)));
   std::map<std::string, uint64_t> out;
   for (const meta::KeyValue& kv : found.kvs) {
     const uint64_t ts = ParseDecimal(kv.value).value_or(0);

@@ -78,7 +78,7 @@ absl::StatusOr<std::vector<KeyRange>> ParseRuleRanges(const nlohmann::ordered_js
     ASSIGN_OR_RETURN(std::string start, ParseRangeKey(item, "start_key"));
     ASSIGN_OR_RETURN(std::string end, ParseRangeKey(item, "end_key"));
     if (!end.empty() && end <= start) return BadRule("endKey should be greater than startKey");
-    ranges.emplace_back(std::move(start), std::move(end));
+    ranges.push_back({std::move(start), std::move(end)});
   }
   return ranges;
 }

@@ -139,8 +139,8 @@ std::vector<KeyRange> LabelTable::RegionRanges(const RegionLabelRule& rule) cons
   if (!decodable_) return rule.ranges;
   std::vector<KeyRange> ranges;
   for (const auto& [start, end] : rule.ranges) {
-    KeyRange rounded(RoundBoundary(start), RoundBoundary(end));
-    if (end.empty() || rounded.first < rounded.second) ranges.push_back(std::move(rounded));
+    KeyRange rounded{RoundBoundary(start), RoundBoundary(end)};
+    if (end.empty() || rounded.start < rounded.end) ranges.push_back(std::move(rounded));
   }
   return ranges;
 }

@@ -409,7 +409,7 @@ bool ValidRanges(const std::vector<KeyRange>& ranges) {
   for (size_t i = 0; i < ranges.size(); ++i) {
     const auto& [start, end] = ranges[i];
     if (!end.empty() && start > end) return false;
-    if (i > 0 && (ranges[i - 1].second.empty() || start < ranges[i - 1].second)) return false;
+    if (i > 0 && (ranges[i - 1].end.empty() || start < ranges[i - 1].end)) return false;
   }
   return true;
 }
@@ -417,13 +417,13 @@ bool ValidRanges(const std::vector<KeyRange>& ranges) {
 // OutOfRange unless the regions from `first` on cover [start, end) without a gap.
 absl::Status CheckCover(const std::vector<RegionPtr>& regions, size_t first, const KeyRange& range,
                         bool cut_off) {
-  std::string_view next = range.first;
+  std::string_view next = range.start;
   for (size_t i = first; i < regions.size(); ++i) {
     if (!regions[i]->Contains(next)) return OutOfRange("regions are not adjacent");
     next = regions[i]->end();
     if (next.empty()) return absl::OkStatus();
   }
-  const bool covered = !range.second.empty() && next >= range.second;
+  const bool covered = !range.end.empty() && next >= range.end;
   if (covered || cut_off) return absl::OkStatus();
   return OutOfRange("regions do not reach the end of the range");
 }
@@ -437,11 +437,11 @@ absl::StatusOr<std::vector<RegionPtr>> RegionTable::BatchScan(const std::vector<
   for (const KeyRange& range : ranges) {
     const int64_t left = limit > 0 ? limit - static_cast<int64_t>(out.size()) : 0;
     if (limit > 0 && left <= 0) break;
-    const bool shared = !out.empty() && out.back()->Contains(range.first);
+    const bool shared = !out.empty() && out.back()->Contains(range.start);
     // The region that the last range ended in may serve the start of this one too.
     const size_t first = shared ? out.size() - 1 : out.size();
     if (shared) out.pop_back();
-    auto found = Scan(range.first, range.second, limit > 0 ? left + (shared ? 1 : 0) : 0);
+    auto found = Scan(range.start, range.end, limit > 0 ? left + (shared ? 1 : 0) : 0);
     out.insert(out.end(), found.begin(), found.end());
     const bool cut_off = limit > 0 && static_cast<int64_t>(out.size()) >= limit;
     if (whole) RETURN_IF_ERROR(CheckCover(out, first, range, cut_off));
@@ -457,11 +457,11 @@ std::vector<KeyRange> HolesBetween(const std::vector<RegionPtr>& regions) {
   std::vector<KeyRange> holes;
   std::string_view next;
   for (const RegionPtr& r : regions) {
-    if (r->start() != next) holes.emplace_back(next, r->start());
+    if (r->start() != next) holes.push_back({next, r->start()});
     next = r->end();
     if (next.empty()) return holes;
   }
-  holes.emplace_back(next, "");
+  holes.push_back({next, ""});
   return holes;
 }
 

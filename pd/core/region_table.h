@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/key_range.h"
 #include "pd/core/region.h"
 #include "pd/core/region_counts.h"
 
@@ -45,9 +46,6 @@ struct StoreRegions {
   uint64_t region_size_mib = 0;  // Of all its peers.
   size_t region_count() const { return leaders.size() + followers.size() + learners.size(); }
 };
-
-// [start, end) without a region; "" as end means no bound.
-using KeyRange = std::pair<std::string, std::string>;
 
 // The first bytes of a key, padded with zeros, as big-endian words.  They decide most comparisons,
 // which then need not follow a pointer to memory that is rarely in the CPU's cache.

@@ -170,7 +170,7 @@ Json KeyMapJson(Cluster& cluster, const KeyRange& range) {
   const TrafficByRegion hot = HotTraffic(cluster, reporting);
   Json buckets = Json::array();
   for (const Bucket& bucket :
-       SumRegions(cluster.regions().Scan(range.first, range.second, 0), rows, hot, now_ms / 1000)) {
+       SumRegions(cluster.regions().Scan(range.start, range.end, 0), rows, hot, now_ms / 1000)) {
     buckets.push_back(BucketJson(bucket));
   }
   return {{"rows", rows.names}, {"buckets", std::move(buckets)}};

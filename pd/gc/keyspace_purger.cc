@@ -161,7 +161,7 @@ void KeyspacePurger::DeleteLabelRules() {
 
 // A tenant may have too many for one change.  Without a term, the store deletes them in parts.
 void KeyspacePurger::DeleteEtcdKeys() {
-  const auto folder = meta::KeyRange::Prefix(fmt::format("/keyspaces/tidb/{}/", queue_.back()));
+  const auto folder = meta::KeySelector::Prefix(fmt::format("/keyspaces/tidb/{}/", queue_.back()));
   cluster_->host().meta->Commit({.then = {meta::Op::DeleteRange(folder)}},
                                 [next = Then(&KeyspacePurger::DeleteRecords)](
                                     const absl::StatusOr<meta::TxnResult>& result) mutable {

@@ -59,13 +59,16 @@ void LockResolver::Call(const RegionRoute& route, const char* method, Request re
 
 void LockResolver::BeginRange() {
   if (range_ == ranges_.size()) return std::exchange(done_, nullptr)(absl::OkStatus());
-  from_ = ranges_[range_].first;
-  at_ = from_.empty() ? "" : EncodeMemcomparable(from_);
+  from_ = ranges_[range_].start;
+  const auto encoded = [](const std::string& key) {
+    return key.empty() ? key : EncodeMemcomparable(key);
+  };
+  left_ = {encoded(from_), encoded(ranges_[range_].end)};
   Scan();
 }
 
 void LockResolver::Scan() {
-  absl::StatusOr<RegionRoute> route = caller_.locate(at_);
+  absl::StatusOr<RegionRoute> route = caller_.locate(left_.start);
   if (!route.ok()) return Retry(route.status());
   page_ = {.route = *std::move(route)};
   const metapb::Region& region = page_.route.region->meta;
@@ -77,7 +80,7 @@ void LockResolver::Scan() {
   kvrpcpb::ScanLockRequest request;
   request.set_max_version(safe_point_ - 1);  // A transaction at the safe point may go on.
   request.set_start_key(from_);
-  request.set_end_key(ranges_[range_].second);
+  request.set_end_key(ranges_[range_].end);
   request.set_limit(limit);
   Call<kvrpcpb::ScanLockResponse>(
       page_.route, "KvScanLock", std::move(request),
@@ -171,16 +174,10 @@ void LockResolver::Resolve() {
 void LockResolver::FinishPage(Duration pause) {
   failures_ = 0;
   if (page_.locks > 0) on_resolved_(page_.locks);
-  if (page_.next_key.empty()) {
-    at_ = page_.route.region->end();
-  } else {
-    from_ = page_.next_key;
-    at_ = EncodeMemcomparable(from_);
-  }
-  const std::string& end = ranges_[range_].second;
-  if (!at_.empty() && (end.empty() || at_ < EncodeMemcomparable(end))) {
-    return After(pause, &LockResolver::Scan);
-  }
+  if (!page_.next_key.empty()) from_ = page_.next_key;
+  const KeyRange scanned{
+      left_.start, page_.next_key.empty() ? page_.route.region->end() : EncodeMemcomparable(from_)};
+  if (left_.Skip(left_.Within(scanned))) return After(pause, &LockResolver::Scan);
   ++range_;
   After(pause, &LockResolver::BeginRange);
 }

@@ -83,8 +83,8 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   Callback<absl::Status> done_;  // Null once it has ended.
   size_t range_ = 0;
   // Raw clients split regions at keys that cannot be decoded, so there are two positions.  A store
-  // limits a scan to the region.  Invariant: the encoding of from_ is at most at_.
-  std::string at_;                                     // Encoded: finds the region.
+  // limits a scan to the region.  Invariant: the encoding of from_ is at most left_.start.
+  KeyRange left_;                                      // Encoded: finds the region.
   std::string from_;                                   // Plain: where its scan starts.
   std::set<std::string> asked_;                        // Addresses of stores.
   std::set<std::pair<uint64_t, uint64_t>> lock_free_;  // Ids and versions of regions.

@@ -42,14 +42,14 @@ bool IsRunDue(const GcScope& scope, const GcConfig& config, int64_t now_ms) {
 std::vector<KeyRange> TransactionalRanges(const ClusterState& cluster, uint32_t scope) {
   if (scope != kNullKeyspace) {
     // Also if no store has announced API V2: older ones never do, and obey this safe point later.
-    return {KeyRange(TransactionalPrefix(scope), TransactionalPrefix(scope + 1))};
+    return {KeyRange{TransactionalPrefix(scope), TransactionalPrefix(scope + 1)}};
   }
   if (!cluster.api_v2()) return {KeyRange()};
-  std::vector<KeyRange> ranges = {KeyRange("", "r"), KeyRange("s", "")};  // Raw keys are between.
+  std::vector<KeyRange> ranges = {KeyRange{"", "r"}, KeyRange{"s", ""}};  // Raw keys are between.
   for (const auto& [id, state] : cluster.gc.of_keyspaces()) {
-    ranges.back().second = TransactionalPrefix(id);
-    if (ranges.back().first == ranges.back().second) ranges.pop_back();
-    ranges.emplace_back(TransactionalPrefix(id + 1), "");
+    ranges.back().end = TransactionalPrefix(id);
+    if (ranges.back().start == ranges.back().end) ranges.pop_back();
+    ranges.push_back({TransactionalPrefix(id + 1), ""});
   }
   return ranges;
 }

@@ -112,7 +112,7 @@ void RangeChangeTrimmer::Schedule(uint64_t term) {
 void RangeChangeTrimmer::Trim(uint64_t term) {
   meta::MetaStore* store = cluster_->host().meta;
   const auto records =
-      store->RangeLocal(meta::KeyRange::Prefix(std::string(protocol::kRangeChangesPath)),
+      store->RangeLocal(meta::KeySelector::Prefix(std::string(protocol::kRangeChangesPath)),
                         {.limit = 20 * kMaxRangeChanges});
   if (!records.ok()) return;
   const uint64_t safe_point =

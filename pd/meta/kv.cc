@@ -7,14 +7,14 @@
 
 namespace tikv::pd::meta {
 
-KeyRange KeyRange::Prefix(std::string prefix) {
+KeySelector KeySelector::Prefix(std::string prefix) {
   std::string end = PrefixEnd(prefix);
   if (end.empty()) end.assign(1, '\0');
   if (prefix.empty()) prefix.assign(1, '\0');
   return {std::move(prefix), std::move(end)};
 }
 
-bool KeyRange::contains(std::string_view k) const {
+bool KeySelector::contains(std::string_view k) const {
   if (end.empty()) return k == key;
   return k >= key && (end == std::string_view("\0", 1) || k < end);
 }

@@ -21,12 +21,12 @@ struct KeyValue {
 };
 
 // [key, end).  An empty `end` means the single key; "\0" means everything from `key` on.
-struct KeyRange {
+struct KeySelector {
   std::string key;
   std::string end;
 
-  static KeyRange Single(std::string key) { return {std::move(key), {}}; }
-  static KeyRange Prefix(std::string prefix);
+  static KeySelector Single(std::string key) { return {std::move(key), {}}; }
+  static KeySelector Prefix(std::string prefix);
 
   bool contains(std::string_view k) const;
 };
@@ -67,17 +67,17 @@ struct Compare {
 struct Op {
   enum class Kind { kPut, kDelete };
   Kind kind = Kind::kPut;
-  KeyRange range;     // kPut: the single key.
+  KeySelector range;  // kPut: the single key.
   std::string value;  // kPut.
   int64_t lease = 0;  // kPut; 0: none.
 
   static Op Put(std::string key, std::string value, int64_t lease = 0) {
-    return {Kind::kPut, KeyRange::Single(std::move(key)), std::move(value), lease};
+    return {Kind::kPut, KeySelector::Single(std::move(key)), std::move(value), lease};
   }
   static Op Delete(std::string key) {
-    return {Kind::kDelete, KeyRange::Single(std::move(key)), {}, 0};
+    return {Kind::kDelete, KeySelector::Single(std::move(key)), {}, 0};
   }
-  static Op DeleteRange(KeyRange range) { return {Kind::kDelete, std::move(range), {}, 0}; }
+  static Op DeleteRange(KeySelector range) { return {Kind::kDelete, std::move(range), {}, 0}; }
 };
 
 // All of `then` when every condition holds, under one new revision, else nothing.  A key

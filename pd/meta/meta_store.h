@@ -47,7 +47,7 @@ class LeaderListener {
 
 // What to watch, from when on.
 struct WatchOptions {
-  KeyRange range;
+  KeySelector range;
   int64_t start_revision = 0;  // 0: from the next change on.
   bool prev_kv = false;
 };
@@ -77,10 +77,10 @@ class MetaStore {
 
   // --- Data ---------------------------------------------------------------------------------
   // Sees every change that was answered before the call, on any member.
-  virtual void Range(KeyRange range, RangeOptions options,
+  virtual void Range(KeySelector range, RangeOptions options,
                      Callback<absl::StatusOr<RangeResult>> done) = 0;
   // This member's state, perhaps late on a follower.  May read from disk.
-  virtual absl::StatusOr<RangeResult> RangeLocal(const KeyRange& range,
+  virtual absl::StatusOr<RangeResult> RangeLocal(const KeySelector& range,
                                                  const RangeOptions& options = {}) = 0;
   // Any member accepts changes and passes them to the leader, unless they carry a leader_term.
   virtual void Commit(Txn txn, Callback<absl::StatusOr<TxnResult>> done) = 0;

@@ -9,12 +9,12 @@
 namespace tikv::pd::meta {
 
 // Whether the range holds a key with the prefix, or starts with one.
-inline bool TouchesPrefix(const KeyRange& range, std::string_view prefix) {
+inline bool TouchesPrefix(const KeySelector& range, std::string_view prefix) {
   return range.key.starts_with(prefix) || range.contains(prefix);
 }
 
 // A reserved prefix that the range touches, or "".
-inline std::string_view ReservedPrefixIn(const KeyRange& range) {
+inline std::string_view ReservedPrefixIn(const KeySelector& range) {
   for (const std::string_view prefix : protocol::kReservedEtcdPrefixes) {
     if (TouchesPrefix(range, prefix)) return prefix;
   }

@@ -14,7 +14,7 @@ namespace tikv::pd::meta {
 // protocol::kStandbyPositionItem as this member has it; nullopt unless the cluster is a standby.
 inline absl::StatusOr<std::optional<uint64_t>> ReadStandbyPosition(MetaStore* store) {
   const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kStandbyPositionItem);
-  ASSIGN_OR_RETURN(const RangeResult found, store->RangeLocal(KeyRange::Single(key)));
+  ASSIGN_OR_RETURN(const RangeResult found, store->RangeLocal(KeySelector::Single(key)));
   uint64_t position = 0;
   if (found.kvs.empty() || !absl::SimpleAtoi(found.kvs[0].value, &position)) return std::nullopt;
   return position;

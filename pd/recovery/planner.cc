@@ -202,8 +202,7 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
   std::set<uint64_t> held_back, replace_first;
   for (const auto& [rank, group] : by_rank) {
     const metapb::Region& region = group->region();
-    const std::vector<RangeSet::Range> owned =
-        unowned.Remove({region.start_key(), region.end_key()});
+    const std::vector<KeyRange> owned = unowned.Remove({region.start_key(), region.end_key()});
     if (group->state == Group::State::kServing) continue;
     if (owned.empty()) {
       if (group->state == Group::State::kLost) obsolete.push_back(group);
@@ -217,7 +216,7 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
     // 2. The best replica of a lost region applies its whole log, which may change ranges.  A split
     // in a stale log would outrank newer regions that do not serve, so those go first.
     if (group->best->applied_index() < group->best->raft_state().last_index()) {
-      const bool owns_all = owned.front() == RangeSet::Range{region.start_key(), region.end_key()};
+      const bool owns_all = owned.front() == KeyRange{region.start_key(), region.end_key()};
       std::set<uint64_t> newer = owns_all ? std::set<uint64_t>() : LostOwnersIn(region, round);
       if (newer.empty()) {
         round.orders[group->best_store].mutable_force_leader()->add_enter_force_leaders(

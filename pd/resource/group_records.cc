@@ -55,11 +55,11 @@ meta::Compare Unchanged(const meta::KeyValue& kv) {
 
 }  // namespace
 
-meta::KeyRange NarrowToKeyspace(meta::KeyRange range) {
+meta::KeySelector NarrowToKeyspace(meta::KeySelector range) {
   const std::string_view key = range.key;
   if (key.starts_with(kKeyspaceGroups) && ParseDecimal(key.substr(kKeyspaceGroups.size())) &&
-      range.end == meta::KeyRange::Prefix(range.key).end) {
-    return meta::KeyRange::Prefix(range.key + "/");
+      range.end == meta::KeySelector::Prefix(range.key).end) {
+    return meta::KeySelector::Prefix(range.key + "/");
   }
   return range;
 }
@@ -78,7 +78,7 @@ absl::StatusOr<std::vector<ResourceGroup>> GroupRecords::List() const {
   std::map<std::string, ResourceGroup> by_name;
   for (const uint32_t location : GroupLocations(home())) {
     ASSIGN_OR_RETURN(const meta::RangeResult found,
-                     store_->RangeLocal(meta::KeyRange::Prefix(GroupPrefix(location))));
+                     store_->RangeLocal(meta::KeySelector::Prefix(GroupPrefix(location))));
     for (const meta::KeyValue& kv : found.kvs) {
       ResourceGroup group;
       if (group.ParseFromString(kv.value) && Owns(group)) by_name.try_emplace(group.name(), group);
@@ -126,7 +126,7 @@ absl::StatusOr<meta::Txn> GroupRecords::PlanDelete(const std::string& name) cons
 absl::StatusOr<std::optional<GroupRecords::Record>> GroupRecords::Read(
     uint32_t location, const std::string& name) const {
   ASSIGN_OR_RETURN(meta::RangeResult found,
-                   store_->RangeLocal(meta::KeyRange::Single(GroupPrefix(location) + name)));
+                   store_->RangeLocal(meta::KeySelector::Single(GroupPrefix(location) + name)));
   std::optional<Record> record;
   ResourceGroup group;
   if (!found.kvs.empty() && group.ParseFromString(found.kvs.front().value)) {
@@ -142,8 +142,9 @@ absl::Status GroupRecords::CheckRoom(const ResourceGroup& group) const {
                            kMaxGroupBytes);
   }
   if (Get(group.name()).ok()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   store_->RangeLocal(meta::KeyRange::Prefix(GroupPrefix(home())), {.limit = 1}));
+  ASSIGN_OR_RETURN(
+      const meta::RangeResult found,
+      store_->RangeLocal(meta::KeySelector::Prefix(GroupPrefix(home())), {.limit = 1}));
   if (found.count < kMaxGroups) return absl::OkStatus();
   return InvalidArgument("keyspace {} has reached the limit of {} resource groups", keyspace_,
                          kMaxGroups);

@@ -29,7 +29,7 @@ uint32_t GroupKeyspace(const Message& message) {
 
 // PD's Go client reads and watches ".../settings/1" as a prefix, and would take the groups of
 // keyspace 10 for its own.  Adds the missing slash to such a range, and returns others unchanged.
-meta::KeyRange NarrowToKeyspace(meta::KeyRange range);
+meta::KeySelector NarrowToKeyspace(meta::KeySelector range);
 
 // The groups of one keyspace.  "default" always exists, and has no limit until it is changed.
 // Reads this member's copy of the store, and leaves committing to the caller.

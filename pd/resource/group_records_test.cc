@@ -90,9 +90,9 @@ TEST_F(GroupRecordsTest, AFullKeyspaceCanOnlyChangeItsGroups) {
 
 TEST(NarrowToKeyspaceTest, ChangesOnlyThePrefixOfOneKeyspace) {
   const std::string root = "resource_group/keyspace/settings/";
-  EXPECT_TRUE(NarrowToKeyspace(meta::KeyRange::Prefix(root + "1")).contains(root + "1/app"));
-  EXPECT_FALSE(NarrowToKeyspace(meta::KeyRange::Prefix(root + "1")).contains(root + "10/app"));
-  EXPECT_TRUE(NarrowToKeyspace(meta::KeyRange::Prefix(root)).contains(root + "10/app"));
+  EXPECT_TRUE(NarrowToKeyspace(meta::KeySelector::Prefix(root + "1")).contains(root + "1/app"));
+  EXPECT_FALSE(NarrowToKeyspace(meta::KeySelector::Prefix(root + "1")).contains(root + "10/app"));
+  EXPECT_TRUE(NarrowToKeyspace(meta::KeySelector::Prefix(root)).contains(root + "10/app"));
   EXPECT_TRUE(NarrowToKeyspace({root + "1", root + "3"}).contains(root + "10/app"));
 }
 

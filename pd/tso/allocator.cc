@@ -75,7 +75,8 @@ std::string Allocator::BoundKey() const {
 }
 
 absl::StatusOr<int64_t> Allocator::ReadBound() const {
-  ASSIGN_OR_RETURN(meta::RangeResult found, store_->RangeLocal(meta::KeyRange::Single(BoundKey())));
+  ASSIGN_OR_RETURN(meta::RangeResult found,
+                   store_->RangeLocal(meta::KeySelector::Single(BoundKey())));
   if (found.kvs.empty()) return 0;
   if (found.kvs[0].value.size() != 8) return DataLoss("the saved timestamp is not 8 bytes long");
   // Rounded up: the bound itself was never handed out, but the millisecond it lies in may have

@@ -38,7 +38,7 @@ class TakeSnapshot final : public Command {
   TakeSnapshot(std::string start, std::string end, const TxnBackupOptions& options, Done done)
       : start_(std::move(start)),
         end_(std::move(end)),
-        plan_{.range = KeyRange{start_, end_},
+        plan_{.range = RequestBounds{start_, end_},
               .read_ts = options.until_ts,
               .sealed_ts = options.until_ts,
               .history_ts = options.after_ts != 0 ? options.after_ts : options.until_ts},

@@ -12,11 +12,11 @@ namespace tikv::server {
 namespace {
 
 // Null if the range reaches into the store's own records, which no peer could restore.
-RegionMap::Region UserRangeOf(const engine::KeyRange& range) {
-  CHECK_LT(range.begin, range.end);
-  if (!range.begin.starts_with(kDataPrefix)) return nullptr;
+RegionMap::Region UserRangeOf(const KeyRange& range) {
+  CHECK_LT(range.start, range.end);
+  if (!range.start.starts_with(kDataPrefix)) return nullptr;
   auto keys = std::make_shared<metapb::Region>();
-  keys->set_start_key(range.begin.substr(1));
+  keys->set_start_key(range.start.substr(1));
   if (range.end.starts_with(kDataPrefix)) keys->set_end_key(range.end.substr(1));
   return keys;
 }

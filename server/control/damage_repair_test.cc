@@ -63,7 +63,7 @@ TEST_F(DamageRepairTest, ASnapshotThatIsBeingInstalledKeepsTheFile) {
 }
 
 TEST_F(DamageRepairTest, TheStoresOwnRecordsAreNeverDiscarded) {
-  files_.front().range.begin = "\x01";
+  files_.front().range.start = "\x01";
   repair_.Step();
   EXPECT_TRUE(suspected());
 }

@@ -24,7 +24,7 @@ struct SpaceReclaimerDependencies {
   std::function<Duration()> interval;  // Between two passes; 0: none runs.
   std::function<bool()> has_room;      // Whether the disk can take a compaction's output.
   std::function<uint64_t()> bytes_until_full;
-  std::function<void(std::vector<engine::KeyRange>)> on_shrunk;
+  std::function<void(std::vector<KeyRange>)> on_shrunk;
 };
 
 // One step runs at a time.  On a store that takes writes, it rests twice as long as it compacted,

@@ -21,7 +21,7 @@ RangeSet RawKeysOf(const protocol::Rights& rights, const metapb::Region& region)
   for (const protocol::GrantedRange& range : rights.ranges()) {
     if (range.raw) granted.Add({range.start, range.end});
   }
-  return granted.Intersection(RangeSet(RangeSet::Range{region.start_key(), region.end_key()}));
+  return granted.Intersection(RangeSet(KeyRange{region.start_key(), region.end_key()}));
 }
 
 }  // namespace
@@ -121,7 +121,7 @@ TenantVerdict TenantGate::CheckInSharedRegion(const RequestScope& scope) const {
   for (const auto& [lower, upper] : scope.raw_ranges) {
     asked.Add({std::string(lower), std::string(upper)});
   }
-  asked = asked.Intersection(RangeSet(RangeSet::Range{shared_->start_key(), shared_->end_key()}));
+  asked = asked.Intersection(RangeSet(KeyRange{shared_->start_key(), shared_->end_key()}));
   const RangeSet granted = RawKeysOf(*caller_.rights, *shared_);
   if (asked.Without(granted).empty()) return {};
   if (!scope.scans_from) return Deny(scope, "the range reaches outside the grant");

@@ -188,7 +188,7 @@ void ClientNode::DeleteRange(const std::string& start, const std::string& end,
                              Callback<absl::Status> done) {
   if (ended_) return;
   std::make_shared<client::RangeWalk<client::DeleteWalker>>(
-      process_->driver.context(), process_->Deadline(), client::KeyRange{start, end}, false,
+      process_->driver.context(), process_->Deadline(), KeyRange{start, end}, false,
       client::DeleteWalker(),
       [done = std::move(done)](const absl::StatusOr<client::DeleteWalker::Output>& result) mutable {
         std::move(done)(result.status());
@@ -224,7 +224,7 @@ void ClientNode::Scan(const std::string& start, const std::string& end, uint32_t
   using Pairs = std::vector<client::KeyValue>;
   client::ScanWalker walker{.limit = limit, .key_only = true, .reverse = reversed};
   std::make_shared<client::RangeWalk<client::ScanWalker>>(
-      process_->driver.context(), process_->Deadline(), client::KeyRange{start, end}, reversed,
+      process_->driver.context(), process_->Deadline(), KeyRange{start, end}, reversed,
       std::move(walker),
       [done = std::move(done)](absl::StatusOr<Pairs> pairs) mutable {
         if (!pairs.ok()) return std::move(done)(pairs.status());

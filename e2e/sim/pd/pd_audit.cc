@@ -138,7 +138,7 @@ void PdAudit::Witness::OnReply(std::string_view path, std::string_view message) 
 uint64_t PdAudit::Witness::ReadNumber(std::string_view name) const {
   pd::meta::ReplicatedStore& store = member_->store();
   const std::string key = pd::meta::KeyRoot(store.cluster_id()) + std::string(name);
-  const auto found = store.RangeLocal(pd::meta::KeyRange::Single(key), {});
+  const auto found = store.RangeLocal(pd::meta::KeySelector::Single(key), {});
   return found.ok() && !found->kvs.empty() ? GetBig64(found->kvs[0].value) : 0;
 }
 

@@ -40,7 +40,7 @@ class LostStores {
   Random random_;
   std::set<std::string> lost_addresses_;
   std::set<std::string> keys_on_lost_, keys_on_survivors_, keys_read_;
-  RangeSet safe_{RangeSet::Range()};
+  RangeSet safe_{KeyRange()};
   int power_cuts_ = 0;
   bool begun_ = false, recovered_ = false, replaced_ = false, reading_ = false, read_all_ = false;
 };

@@ -77,7 +77,7 @@ absl::StatusOr<bool> BlobGc::StepWithin(uint64_t bytes) {
   }
   for (const rocksdb::LevelMetaData& level : files.levels) {
     for (const rocksdb::SstFileMetaData& table : level.files) {
-      if (table.largestkey >= range->begin && table.smallestkey <= range->end)
+      if (table.largestkey >= range->start && table.smallestkey <= range->end)
         written += table.size;
     }
   }

@@ -17,7 +17,7 @@ absl::Status Compactor::Compact(Cf cf, const KeyRange& range, BlobWork blobs) {
   // The thread that reads a damaged blob must be the one that reports it: see LastBlobFileRead.
   if (cf == kBlobFamily) compact.max_subcompactions = 1;
 
-  const rocksdb::Slice begin(range.begin), end(range.end);
+  const rocksdb::Slice begin(range.start), end(range.end);
   if (blobs.filter) blob_filter_->BeginReadingBlobs(&range);
   const rocksdb::Status s =
       db_->CompactRange(compact, handles_[static_cast<size_t>(cf)],

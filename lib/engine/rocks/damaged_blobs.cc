@@ -70,7 +70,7 @@ class LostKeySearch {
 
   void Add(std::string_view key) {
     if (!lost_) lost_ = KeyRange{std::string(key), ""};
-    if (key < lost_->begin) lost_->begin = key;
+    if (key < lost_->start) lost_->start = key;
     if (key >= lost_->end) lost_->end = std::string(key) + '\0';
   }
 

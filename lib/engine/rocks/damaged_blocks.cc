@@ -70,7 +70,7 @@ class TableScan {
 
   // Of a range that includes all that is unread, in a file with the keys `whole`.
   std::string Bound(const KeyRange& whole) const {
-    if (last_.empty()) return forward_ ? whole.begin : whole.end;
+    if (last_.empty()) return forward_ ? whole.start : whole.end;
     std::string key(UserKeyOf(last_));
     if (!forward_) key.push_back('\0');
     return key;
@@ -87,7 +87,7 @@ class TableScan {
 absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(rocksdb::Env* env,
                                                              const std::string& path,
                                                              const KeyRange& whole) {
-  CHECK_LT(whole.begin, whole.end);
+  CHECK_LT(whole.start, whole.end);
   rocksdb::SstFileReader reader(OptionsWith(env));
   const rocksdb::Status opened = reader.Open(path);
   if (opened.IsCorruption()) return BlockDamage{.range = whole};
@@ -101,7 +101,7 @@ absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(rocksdb::Env* env,
     return BlockDamage{.range = whole};
   }
   KeyRange range{forward.Bound(whole), backward.Bound(whole)};
-  if (range.begin >= range.end) return Unavailable("{} reads differently each time", path);
+  if (range.start >= range.end) return Unavailable("{} reads differently each time", path);
   return BlockDamage{.range = std::move(range), .blankable = true};
 }
 
@@ -119,7 +119,7 @@ absl::StatusOr<bool> BlankDamagedBlocks(rocksdb::Env* env, const std::string& pa
   for (rocksdb::Status read = forward.Run(); !read.ok(); read = forward.Run()) {
     const std::optional<BlockPlace> block = MismatchedBlock(read);
     if (!block || block->offset < blanked_to) return FromRocks(read, "blank " + path);
-    if (block->offset > last->offset || forward.Bound(whole) < allowed.begin) return false;
+    if (block->offset > last->offset || forward.Bound(whole) < allowed.start) return false;
     const std::string empty = EmptyBlock(block->size);
     RETURN_IF_ERROR(FromRocks(file->Write(block->offset, empty), "blank " + path));
     blanked_to = block->offset + empty.size();

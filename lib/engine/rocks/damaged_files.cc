@@ -67,7 +67,7 @@ void DamagedFiles::SetOnlyCopy(const std::string& name, bool only_copy) {
 absl::StatusOr<bool> DamagedFiles::Discard(const DamagedFile& file) {
   CHECK(file.discardable && verified_.contains(file.name)) << file.name;
   Verified& verified = verified_.at(file.name);
-  CHECK(file.range.begin == verified.file.range.begin && file.range.end == verified.file.range.end);
+  CHECK(file.range.start == verified.file.range.start && file.range.end == verified.file.range.end);
   // They would miss keys, or see older values, without an error.
   if (!verified.readers) verified.readers = snapshots_->Issued();
   if (!snapshots_->AreBackUpTo(*verified.readers)) return false;
@@ -79,7 +79,7 @@ absl::StatusOr<bool> DamagedFiles::Discard(const DamagedFile& file) {
   Forget(file.name);
   db_->GetEnv()->DeleteFile(PathOf(file.name) + kLostSuffix).PermitUncheckedError();
   // Among the lost entries may be tombstones and newer values, which hid others.
-  RETURN_IF_ERROR(engine_->DeleteFilesInRange(file.cf, file.range.begin, file.range.end));
+  RETURN_IF_ERROR(engine_->DeleteFilesInRange(file.cf, file.range.start, file.range.end));
   // Moves the rest of a table file off that part of the disk.  Another damaged file may prevent it.
   compactor_->Compact(file.cf, file.range).IgnoreError();
   // That passes over a file with no entry left.
@@ -144,7 +144,7 @@ absl::StatusOr<bool> DamagedFiles::Blank(const DamagedFile& file) {
 }
 
 absl::StatusOr<bool> DamagedFiles::Drop(const DamagedFile& file) {
-  const rocksdb::Slice begin(file.range.begin), end(file.range.end);
+  const rocksdb::Slice begin(file.range.start), end(file.range.end);
   RETURN_IF_ERROR(FromRocks(rocksdb::DeleteFilesInRange(db_, handles_[static_cast<size_t>(file.cf)],
                                                         &begin, &end, /*include_end=*/false),
                             "drop " + file.name));

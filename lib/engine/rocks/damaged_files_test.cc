@@ -52,7 +52,7 @@ class DamagedFilesTest : public TableFilesFixture {
     EXPECT_FALSE(std::filesystem::exists(options_.dir + "/" + file.name));
     std::vector<std::string> expected;
     for (int i = 0; i < kKeys; i += step) {
-      if (Key(i) >= file.range.begin && Key(i) < file.range.end) continue;
+      if (Key(i) >= file.range.start && Key(i) < file.range.end) continue;
       expected.push_back(Key(i));
       std::string value;
       EXPECT_TRUE(db_->Get(kCf, Key(i), &value).value() && value == Value(i)) << i;
@@ -152,7 +152,7 @@ TEST_F(DamagedFilesTest, GetsAreRightOrFail) {
     }
   }
   const DamagedFile file = SurveyOne();
-  EXPECT_GT(failed.front(), file.range.begin);
+  EXPECT_GT(failed.front(), file.range.start);
   EXPECT_LT(failed.back(), file.range.end);
   db_->damage()->SetOnlyCopy(file.name, true);
   EXPECT_TRUE(absl::IsDataLoss(Scan().status));

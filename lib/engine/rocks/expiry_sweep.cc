@@ -41,7 +41,7 @@ class RocksExpirySweep final : public ExpirySweep {
   // The compaction reads the range's blobs in all levels, so a thin file waits until it has sunk.
   bool HasExpiredBlobs(std::span<const BlobSample> samples, const KeyRange& range) const {
     if (WhenBlobsExpire(*reader_, filter_, samples, 0) > now_) return false;
-    const BlobsInRange all(db_, db_->DefaultColumnFamily(), range.begin, range.end);
+    const BlobsInRange all(db_, db_->DefaultColumnFamily(), range.start, range.end);
     return all.stored_bytes() <= 100 * StoredBytes(samples);
   }
 

@@ -8,7 +8,7 @@ namespace tikv::engine {
 namespace {
 
 void Widen(KeyRange* range, const KeyRange& other) {
-  range->begin = std::min(range->begin, other.begin);
+  range->start = std::min(range->start, other.start);
   range->end = std::max(range->end, other.end);
 }
 

@@ -13,7 +13,7 @@ constexpr char kGarbageProperty[] = "tikv.garbage", kExpiryProperty[] = "tikv.ex
 
 void EncodeSpan(const GarbageSpan& span, std::string* out) {
   out->push_back(static_cast<char>(span.kind));
-  PutLengthPrefixed(out, span.range.begin);
+  PutLengthPrefixed(out, span.range.start);
   PutLengthPrefixed(out, span.range.end);
   for (const uint64_t number : {span.entries, span.bytes, span.expires_at}) PutVarint(out, number);
 }
@@ -21,7 +21,7 @@ void EncodeSpan(const GarbageSpan& span, std::string* out) {
 std::optional<GarbageSpan> DecodeSpan(std::string_view* in) {
   GarbageSpan span{.kind = static_cast<GarbageSpan::Kind>(in->front())};
   in->remove_prefix(1);
-  for (std::string* key : {&span.range.begin, &span.range.end}) {
+  for (std::string* key : {&span.range.start, &span.range.end}) {
     const auto bytes = GetLengthPrefixed(in);
     if (!bytes) return std::nullopt;
     *key = *bytes;
@@ -42,7 +42,7 @@ class SpanBuilder {
       : max_entries_(max_entries), out_(out), span_{.kind = kind} {}
 
   void Add(std::string_view key, uint64_t bytes, uint64_t expires_at) {
-    if (span_.entries == 0) span_.range.begin = key;
+    if (span_.entries == 0) span_.range.start = key;
     span_.range.end = key;
     span_.bytes += bytes;
     if (expires_at != 0) expiries_.emplace_back(expires_at, bytes);
@@ -162,7 +162,7 @@ std::vector<GarbageSpan> GarbageSpansOf(const rocksdb::TableProperties& properti
     spans.push_back(*std::move(span));
   }
   std::ranges::sort(
-      spans, {}, [](const GarbageSpan& s) -> auto& { return s.range.begin; });
+      spans, {}, [](const GarbageSpan& s) -> auto& { return s.range.start; });
   return spans;
 }
 

@@ -17,9 +17,8 @@ class RocksFilter final : public rocksdb::CompactionFilter {
   Decision FilterBlobByKey(int, const rocksdb::Slice& slice, std::string*,
                            std::string*) const override {
     const std::string_view key = ToView(slice);
-    const bool wanted = std::ranges::any_of(blob_ranges_, [key](const KeyRange& range) {
-      return key >= range.begin && (range.end.empty() || key < range.end);
-    });
+    const bool wanted = std::ranges::any_of(
+        blob_ranges_, [key](const KeyRange& range) { return range.Contains(key); });
     return wanted && factory_->MayExpire(key) ? Decision::kUndetermined : Decision::kKeep;
   }
   bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string*,

@@ -59,7 +59,7 @@ absl::Status Ingester::Ingest(rocksdb::ColumnFamilyHandle* cf,
 }
 
 bool Ingester::TryDeleteRange(rocksdb::ColumnFamilyHandle* cf, const KeyRange& range) {
-  CHECK_LT(range.begin, range.end);
+  CHECK_LT(range.start, range.end);
   if (!Level0HasRoom(cf) || MemtableHasKeys(cf, range)) return false;
   const MutexLock lock(&tombstone_file_);
   const std::string path = db_->GetName() + "/tombstone.tmp";
@@ -67,7 +67,7 @@ bool Ingester::TryDeleteRange(rocksdb::ColumnFamilyHandle* cf, const KeyRange& r
   db_->GetEnv()->DeleteFile(path).PermitUncheckedError();
   if (!db_->GetEnv()->FileExists(path).IsNotFound()) return false;
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), db_->GetOptions(cf), cf);
-  const bool deleted = writer.Open(path).ok() && writer.DeleteRange(range.begin, range.end).ok() &&
+  const bool deleted = writer.Open(path).ok() && writer.DeleteRange(range.start, range.end).ok() &&
                        writer.Finish().ok() && Link(cf, {path}, /*may_flush=*/false).ok();
   db_->GetEnv()->DeleteFile(path).PermitUncheckedError();
   return deleted;
@@ -110,7 +110,7 @@ bool Ingester::MemtableHasKeys(rocksdb::ColumnFamilyHandle* cf, const KeyRange& 
   read.total_order_seek = true;
   read.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(read, cf));
-  it->Seek(range.begin);
+  it->Seek(range.start);
   return it->Valid();
 }
 

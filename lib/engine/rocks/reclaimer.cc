@@ -188,9 +188,9 @@ absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint
 absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
     Cf cf, const GarbageSpan& span) const {
   if (span.kind == GarbageSpan::Kind::kTombstones) return MeasureTombstones(cf, span.range);
-  const uint64_t stored = FileBytes(cf, span.range.begin, span.range.end);
+  const uint64_t stored = FileBytes(cf, span.range.start, span.range.end);
   if (span.kind == GarbageSpan::Kind::kRangeTombstones) {
-    return Candidate{span.range, stored + BlobBytes(cf, span.range.begin, span.range.end)};
+    return Candidate{span.range, stored + BlobBytes(cf, span.range.start, span.range.end)};
   }
   if (span.bytes * kMaxRewriteRatio < stored) return std::nullopt;
   // Between a quarter and all of it has expired.  Counting less would keep files of large values.
@@ -210,15 +210,15 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(read, Handle(cf)));
   const auto gain_upto = [&](const Census& census, std::string_view key) {
     const RangeEstimate plain =
-        EstimateTables(db_, Handle(cf), range.begin, key).value_or(RangeEstimate());
-    return census.Gain(FileBytes(cf, range.begin, key), plain.bytes,
-                       BlobBytes(cf, range.begin, key));
+        EstimateTables(db_, Handle(cf), range.start, key).value_or(RangeEstimate());
+    return census.Gain(FileBytes(cf, range.start, key), plain.bytes,
+                       BlobBytes(cf, range.start, key));
   };
   const TombstoneCounter tombstones;
   Census seen, upto_last_tombstone;
   std::string end;
   uint64_t next_check = 16;
-  for (it->Seek(range.begin);; it->Next()) {
+  for (it->Seek(range.start);; it->Next()) {
     if (tombstones.count() > seen.dead) {
       seen.dead = tombstones.count();
       upto_last_tombstone = seen;
@@ -236,7 +236,7 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones
   if (!it->status().ok()) return suspects_->FailRead(it->status(), "iterate");
   const uint64_t gain = gain_upto(upto_last_tombstone, end);
   if (gain == 0) return std::nullopt;
-  return Candidate{{range.begin, std::move(end)}, gain};
+  return Candidate{{range.start, std::move(end)}, gain};
 }
 
 // `candidates` are ordered by their first key.
@@ -246,7 +246,7 @@ std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
   std::vector<Candidate> joined;
   for (const Candidate& next : candidates) {
     // Candidates that are less than a file apart are rewritten together anyway.
-    if (joined.empty() || FileBytes(cf, joined.back().range.end, next.range.begin) > file_bytes) {
+    if (joined.empty() || FileBytes(cf, joined.back().range.end, next.range.start) > file_bytes) {
       joined.push_back(next);
       continue;
     }
@@ -258,7 +258,7 @@ std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
       std::min(2 * file_bytes, Property(cf, rocksdb::DB::Properties::kLiveSstFilesSize));
   std::vector<KeyRange> ranges;
   for (Candidate& candidate : joined) {
-    const uint64_t cost = overhead + FileBytes(cf, candidate.range.begin, candidate.range.end);
+    const uint64_t cost = overhead + FileBytes(cf, candidate.range.start, candidate.range.end);
     const uint64_t budget = candidate.gain * kMaxRewriteRatio;
     // The files may be far smaller than usual: earlier passes leave such remnants.
     if (budget >= cost || budget >= OverlappingFileBytes(cf, candidate.range)) {
@@ -278,16 +278,16 @@ bool Reclaimer::FlushFits() const {
 bool Reclaimer::CompactionFits(Cf cf, const KeyRange& range) const {
   if (!write_limit_) return true;
   const auto it = engine_->NewIterator(
-      cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true});
+      cf, {.lower = range.start, .upper = range.end, .fill_cache = false, .keys_only = true});
   it->SeekToFirst();
   const uint64_t dead =
-      it->Valid() || !it->status().ok() ? 0 : FileBytes(cf, range.begin, range.end);
+      it->Valid() || !it->status().ok() ? 0 : FileBytes(cf, range.start, range.end);
   return OverlappingFileBytes(cf, range) <= *write_limit_ + dead;
 }
 
 // The whole size of the files that overlap `range`; the maximum if one cannot be read.
 uint64_t Reclaimer::OverlappingFileBytes(Cf cf, const KeyRange& range) const {
-  const rocksdb::Range keys(ToSlice(range.begin), ToSlice(range.end));
+  const rocksdb::Range keys(ToSlice(range.start), ToSlice(range.end));
   rocksdb::TablePropertiesCollection files;
   if (!db_->GetPropertiesOfTablesInRange(Handle(cf), &keys, 1, &files).ok()) return UINT64_MAX;
   uint64_t bytes = 0;

@@ -81,7 +81,7 @@ TEST_F(ReclaimerTest, FreesADeletedRangeAndSaysWhere) {
   EXPECT_EQ(Scan().keys.size(), 2'000u);
   EXPECT_EQ(db_->Estimate(kCf, Key(1'200), Key(8'800))->keys, 0u);
   ASSERT_FALSE(changed_.empty());
-  EXPECT_EQ(changed_.back().begin, Key(1'000));
+  EXPECT_EQ(changed_.back().start, Key(1'000));
   EXPECT_EQ(changed_.back().end, Key(9'000));
 }
 

@@ -346,18 +346,18 @@ absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std:
 // Where it can, it keeps the tombstone out of the memtable: see Ingester.
 absl::Status RocksEngine::DeleteKeys(Cf cf, const KeyRange& range) {
   const auto it = NewIterator(
-      cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true});
+      cf, {.lower = range.start, .upper = range.end, .fill_cache = false, .keys_only = true});
   it->SeekToLast();
   if (it->Valid()) {
     // RocksDB counts a tombstone's end as part of its file, and `range.end` may be in the memtable.
-    const KeyRange used{range.begin, std::string(it->key()) + '\0'};
+    const KeyRange used{range.start, std::string(it->key()) + '\0'};
     const RowCache::Change change(&row_cache_, cf);
     if (ingester_->TryDeleteRange(Handle(cf), used)) return absl::OkStatus();
   } else if (!absl::IsDataLoss(it->status())) {  // Keys that cannot be read can still be deleted.
     return it->status();
   }
   WriteBatch rest;
-  rest.DeleteRange(cf, range.begin, range.end);
+  rest.DeleteRange(cf, range.start, range.end);
   return Write(&rest, {});
 }
 

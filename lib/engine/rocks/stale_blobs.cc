@@ -69,7 +69,7 @@ const StaleBlobs::Table* StaleBlobs::FindExpired(uint64_t now) const {
     if (table.expires_at > now) continue;
     const uint64_t budget = 10 * table.blob_bytes, table_bytes = TableBytes(table.range);
     if (table_bytes > budget) continue;
-    const BlobsInRange blobs(db_, db_->DefaultColumnFamily(), table.range.begin, table.range.end);
+    const BlobsInRange blobs(db_, db_->DefaultColumnFamily(), table.range.start, table.range.end);
     if (table_bytes + blobs.stored_bytes() <= budget) return &table;
   }
   return nullptr;
@@ -88,7 +88,7 @@ const StaleBlobs::Table* StaleBlobs::FindOverwriting() const {
 }
 
 uint64_t StaleBlobs::TableBytes(const KeyRange& range) const {
-  const rocksdb::Range keys(range.begin, range.end);
+  const rocksdb::Range keys(range.start, range.end);
   uint64_t bytes = 0;
   db_->GetApproximateSizes(&keys, 1, &bytes).PermitUncheckedError();
   return bytes;

@@ -50,11 +50,11 @@ class FakeMetaStore : public meta::MetaStore {
     return it == data_.end() ? "" : it->second.value;
   }
 
-  void Range(meta::KeyRange range, meta::RangeOptions options,
+  void Range(meta::KeySelector range, meta::RangeOptions options,
              Callback<absl::StatusOr<meta::RangeResult>> done) override {
     std::move(done)(RangeLocal(range, options));
   }
-  absl::StatusOr<meta::RangeResult> RangeLocal(const meta::KeyRange& range,
+  absl::StatusOr<meta::RangeResult> RangeLocal(const meta::KeySelector& range,
                                                const meta::RangeOptions& options) override {
     std::lock_guard lock(mu_);
     meta::RangeResult r;

@@ -18,10 +18,10 @@ using Branch = google::protobuf::RepeatedPtrField<RequestOp>;
 // branches of a nested transaction exclude each other and so may share keys.
 struct ChangedKeys {
   std::set<std::string> puts;
-  std::vector<KeyRange> deletes;
+  std::vector<KeySelector> deletes;
 
   bool DeletesOverlapPuts() const {
-    for (const KeyRange& range : deletes) {
+    for (const KeySelector& range : deletes) {
       for (auto it = puts.lower_bound(range.key); it != puts.end(); ++it) {
         if (range.contains(*it)) return true;
         if (range.end.empty()) break;

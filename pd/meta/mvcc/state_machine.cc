@@ -264,7 +264,7 @@ absl::StatusOr<Response> StateMachine::LeaseRevoke(const etcdserverpb::LeaseRevo
   const int64_t id = request.id();
   if (!leases_.contains(id)) return ErrLeaseNotFound();
   const auto delete_key = [writer](std::string_view key, auto) {
-    return writer->DeleteRange(KeyRange::Single(std::string(key))).status();
+    return writer->DeleteRange(KeySelector::Single(std::string(key))).status();
   };
   const auto from = revoke_from_.find(id);
   const absl::Status deleted = ForEach(*engine_, AttachedKey(id, {}), delete_key,

@@ -231,7 +231,7 @@ class NaiveStore {
     kv.value = value;
     states_.push_back(std::move(next));
   }
-  void Delete(const KeyRange& range) {
+  void Delete(const KeySelector& range) {
     auto next = states_.back();
     if (std::erase_if(next, [&](auto& kv) { return range.contains(kv.first); }) > 0) {
       states_.push_back(std::move(next));
@@ -250,7 +250,7 @@ class AgainstNaive : public StateMachineTest {
 
   void Change() {
     if (random_.OneIn(4)) {
-      KeyRange range{RandomKey(), random_.OneIn(2) ? RandomKey() : std::string()};
+      KeySelector range{RandomKey(), random_.OneIn(2) ? RandomKey() : std::string()};
       Delete(range.key, range.end);
       naive_.Delete(range);
     } else {

@@ -24,7 +24,7 @@ std::string_view WithoutRevision(std::string_view engine_key) {
   return engine_key.substr(0, engine_key.size() < 8 ? 0 : engine_key.size() - 8);
 }
 
-engine::IteratorOptions Bounds(const KeyRange& range) {
+engine::IteratorOptions Bounds(const KeySelector& range) {
   engine::IteratorOptions options;
   options.lower = DataKeyPrefix(range.key);
   if (range.end.empty()) {
@@ -48,7 +48,7 @@ void SkipVersions(engine::Iterator* it, const std::string& prefix) {
 
 }  // namespace
 
-absl::Status View::ScanEngine(const KeyRange& range, bool keys_only, Visitor visit) const {
+absl::Status View::ScanEngine(const KeySelector& range, bool keys_only, Visitor visit) const {
   engine::IteratorOptions bounds = Bounds(range);
   if (bounds.lower >= bounds.upper) return absl::OkStatus();
   std::unique_ptr<engine::Iterator> it = reader_.NewIterator(Cf::kDefault, bounds);
@@ -81,7 +81,7 @@ absl::Status View::ScanEngine(const KeyRange& range, bool keys_only, Visitor vis
   return it->status();
 }
 
-absl::Status View::Scan(const KeyRange& range, bool keys_only, Visitor visit) const {
+absl::Status View::Scan(const KeySelector& range, bool keys_only, Visitor visit) const {
   if (changes_ == nullptr || changes_->empty()) return ScanEngine(range, keys_only, visit);
   auto change = changes_->lower_bound(range.key);
   bool wanted = true;
@@ -107,7 +107,7 @@ absl::Status View::Scan(const KeyRange& range, bool keys_only, Visitor visit) co
   return absl::OkStatus();
 }
 
-absl::Status View::Collect(const KeyRange& range, bool keys_only, Visitor keep) const {
+absl::Status View::Collect(const KeySelector& range, bool keys_only, Visitor keep) const {
   absl::Status room;
   RETURN_IF_ERROR(Scan(range, keys_only, [&](KeyValue kv) {
     const size_t bytes = kv.key.size() + kv.value.size();
@@ -119,7 +119,7 @@ absl::Status View::Collect(const KeyRange& range, bool keys_only, Visitor keep) 
 
 absl::StatusOr<std::optional<KeyValue>> View::Get(std::string_view key) const {
   std::optional<KeyValue> found;
-  RETURN_IF_ERROR(Scan(KeyRange::Single(std::string(key)), false, [&](KeyValue kv) {
+  RETURN_IF_ERROR(Scan(KeySelector::Single(std::string(key)), false, [&](KeyValue kv) {
     found = std::move(kv);
     return false;
   }));

@@ -37,13 +37,13 @@ class View {
 
   // Calls `visit` for the keys in the range, ascending, until it returns false.
   using Visitor = absl::FunctionRef<bool(KeyValue kv)>;
-  absl::Status Scan(const KeyRange& range, bool keys_only, Visitor visit) const;
+  absl::Status Scan(const KeySelector& range, bool keys_only, Visitor visit) const;
 
   // As Scan, but the keys for which `keep` returns true count towards the size of the reply.
-  absl::Status Collect(const KeyRange& range, bool keys_only, Visitor keep) const;
+  absl::Status Collect(const KeySelector& range, bool keys_only, Visitor keep) const;
 
  private:
-  absl::Status ScanEngine(const KeyRange& range, bool keys_only, Visitor visit) const;
+  absl::Status ScanEngine(const KeySelector& range, bool keys_only, Visitor visit) const;
 
   const engine::Reader& reader_;
   const int64_t revision_;

@@ -25,7 +25,7 @@ struct Batch {
   size_t bytes = 0;
   std::vector<Event> events;
 
-  void Add(const KeyRange& range, const std::vector<Event>& all) {
+  void Add(const KeySelector& range, const std::vector<Event>& all) {
     for (const Event& e : all) {
       if (!range.contains(e.kv.key)) continue;
       revision = e.kv.mod_revision;
@@ -41,7 +41,7 @@ struct Batch {
 WatchHub::WatchHub(const StateMachine* machine, Executor* strand)
     : machine_(machine), strand_(strand), delivered_(machine->revision()) {}
 
-WatchHub::WatchId WatchHub::Add(KeyRange range, int64_t start_revision,
+WatchHub::WatchId WatchHub::Add(KeySelector range, int64_t start_revision,
                                 std::shared_ptr<WatchSink> sink) {
   const WatchId id = next_id_.fetch_add(1);
   strand_->Post(

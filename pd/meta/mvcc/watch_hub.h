@@ -46,7 +46,7 @@ class WatchHub {
   WatchHub(const StateMachine* machine, Executor* strand);
 
   // `start_revision` 0: after what is there when the watch is created.
-  WatchId Add(KeyRange range, int64_t start_revision, std::shared_ptr<WatchSink> sink);
+  WatchId Add(KeySelector range, int64_t start_revision, std::shared_ptr<WatchSink> sink);
   // The sink may still be in a call, but gets no new one after the returned strand task ran.
   void Remove(WatchId id);
   void Resume(WatchId id);
@@ -61,7 +61,7 @@ class WatchHub {
 
  private:
   struct Watcher {
-    KeyRange range;
+    KeySelector range;
     int64_t next_revision = 0;
     std::shared_ptr<WatchSink> sink;
     bool busy = false;    // Its receiver is full.

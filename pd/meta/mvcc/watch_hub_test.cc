@@ -78,7 +78,7 @@ class WatchHubTest : public testing::Test {
     request.set_key(key);
     Apply(CommandType::kDeleteRange, request);
   }
-  std::shared_ptr<RecordingSink> Watch(KeyRange range, int64_t from = 0) {
+  std::shared_ptr<RecordingSink> Watch(KeySelector range, int64_t from = 0) {
     auto sink = std::make_shared<RecordingSink>();
     last_id_ = hub_.Add(std::move(range), from, sink);
     strand_.RunAll();
@@ -94,8 +94,8 @@ class WatchHubTest : public testing::Test {
 
 TEST_F(WatchHubTest, DeliversWhatItsRangeHolds) {
   Put("a", "old");
-  auto one = Watch(KeyRange::Single("a"));
-  auto all = Watch(KeyRange::Prefix(""));
+  auto one = Watch(KeySelector::Single("a"));
+  auto all = Watch(KeySelector::Prefix(""));
   EXPECT_EQ(one->created, machine_->revision());
   Put("a", "1");
   Put("b", "2");
@@ -113,13 +113,13 @@ TEST_F(WatchHubTest, HistoryFromTheEngineThenWhatFollows) {
   strand_.RunAll();
   WatchHub fresh(machine_.get(), &strand_);  // Knows nothing of what happened so far.
   auto sink = std::make_shared<RecordingSink>();
-  fresh.Add(KeyRange::Single("a"), from, sink);
+  fresh.Add(KeySelector::Single("a"), from, sink);
   strand_.RunAll();
   EXPECT_THAT(sink->seen, ElementsAre("a=1", "a=2<-1", "a gone<-2"));
 }
 
 TEST_F(WatchHubTest, AFullReceiverMissesNothing) {
-  auto sink = Watch(KeyRange::Single("a"));
+  auto sink = Watch(KeySelector::Single("a"));
   sink->full = true;
   Put("a", "1");
   strand_.RunAll();
@@ -138,7 +138,7 @@ TEST_F(WatchHubTest, AFullReceiverMissesNothing) {
 // More than is kept for a strand that has no time.
 TEST_F(WatchHubTest, AFloodIsReadFromTheEngine) {
   constexpr int kChanges = 40;
-  auto sink = Watch(KeyRange::Single("a"));
+  auto sink = Watch(KeySelector::Single("a"));
   const std::string large(1 << 20, 'v');
   for (int i = 0; i < kChanges; ++i) Put(i % 2 == 0 ? "a" : "b", large + std::to_string(i));
   strand_.RunAll();
@@ -155,9 +155,9 @@ TEST_F(WatchHubTest, AFloodIsReadFromTheEngine) {
 }
 
 TEST_F(WatchHubTest, ProgressIsNoFurtherThanWhatTheWatchWasGiven) {
-  auto slow = Watch(KeyRange::Single("a"));
+  auto slow = Watch(KeySelector::Single("a"));
   const WatchHub::WatchId slow_id = last_id_;
-  Watch(KeyRange::Single("a"));
+  Watch(KeySelector::Single("a"));
   slow->full = true;
   Put("a", "1");
   const int64_t given = machine_->revision();
@@ -172,7 +172,7 @@ TEST_F(WatchHubTest, ProgressIsNoFurtherThanWhatTheWatchWasGiven) {
 }
 
 TEST_F(WatchHubTest, AFutureRevisionWaits) {
-  auto sink = Watch(KeyRange::Single("a"), machine_->revision() + 2);
+  auto sink = Watch(KeySelector::Single("a"), machine_->revision() + 2);
   Put("a", "1");
   Put("a", "2");
   strand_.RunAll();
@@ -189,7 +189,7 @@ TEST_F(WatchHubTest, CompactedHistoryEndsTheWatch) {
   strand_.RunAll();
   auto sink = std::make_shared<RecordingSink>();
   WatchHub fresh(machine_.get(), &strand_);
-  fresh.Add(KeyRange::Single("a"), from, sink);
+  fresh.Add(KeySelector::Single("a"), from, sink);
   strand_.RunAll();
   EXPECT_EQ(sink->compacted, machine_->compact_revision());
   EXPECT_THAT(sink->seen, IsEmpty());
@@ -203,7 +203,7 @@ TEST_F(WatchHubTest, ManyWatchesGoAsFastAsTheyCame) {
     work();
     return static_cast<double>(std::clock() - begun);
   };
-  for (const KeyRange& range : {KeyRange::Single("a"), KeyRange::Prefix("a")}) {
+  for (const KeySelector& range : {KeySelector::Single("a"), KeySelector::Prefix("a")}) {
     std::vector<WatchHub::WatchId> ids;
     auto sink = std::make_shared<RecordingSink>();
     const double came = cpu_time([&] {
@@ -219,7 +219,7 @@ TEST_F(WatchHubTest, ManyWatchesGoAsFastAsTheyCame) {
 }
 
 TEST_F(WatchHubTest, ARemovedWatchIsSilent) {
-  auto sink = Watch(KeyRange::Single("a"));
+  auto sink = Watch(KeySelector::Single("a"));
   hub_.Remove(last_id_);
   Put("a", "1");
   strand_.RunAll();
@@ -229,7 +229,7 @@ TEST_F(WatchHubTest, ARemovedWatchIsSilent) {
 // Or thousands of watches on one stream would each add a copy of a large change.
 TEST_F(WatchHubTest, AReceiverThatOthersHaveFilledGetsNothingUntilItResumes) {
   const auto sink = std::make_shared<RecordingSink>();
-  const WatchHub::WatchId id = hub_.Add(KeyRange::Single("k"), 0, sink);
+  const WatchHub::WatchId id = hub_.Add(KeySelector::Single("k"), 0, sink);
   strand_.RunAll();
   sink->filled_by_others = true;
   Put("k", "1");

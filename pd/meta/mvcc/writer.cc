@@ -36,7 +36,7 @@ absl::StatusOr<std::optional<KeyValue>> Writer::Put(const std::string& key, std:
   return old;
 }
 
-absl::StatusOr<std::vector<KeyValue>> Writer::DeleteRange(const KeyRange& range, bool partial) {
+absl::StatusOr<std::vector<KeyValue>> Writer::DeleteRange(const KeySelector& range, bool partial) {
   std::vector<KeyValue> old;
   const absl::Status scanned = now_.Scan(range, false, [&](KeyValue kv) {
     budget_->CountDeletion();

@@ -35,7 +35,7 @@ class Writer {
   absl::StatusOr<std::optional<KeyValue>> Put(const std::string& key, std::string value,
                                               int64_t lease);
   // `partial`: if the budget runs out, it deletes the keys before that point instead of failing.
-  absl::StatusOr<std::vector<KeyValue>> DeleteRange(const KeyRange& range, bool partial = false);
+  absl::StatusOr<std::vector<KeyValue>> DeleteRange(const KeySelector& range, bool partial = false);
   const WorkBudget& budget() const { return *budget_; }
 
   bool changed() const { return position_ > 0; }

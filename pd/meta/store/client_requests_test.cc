@@ -52,7 +52,7 @@ class ClientRequestsTest : public MembersTest {
     return request;
   }
   static int64_t KeysOn(Node* node) {
-    return node->store->RangeLocal(KeyRange::Prefix("k/"), {.limit = 1})->count;
+    return node->store->RangeLocal(KeySelector::Prefix("k/"), {.limit = 1})->count;
   }
   void ExpectAllGone() {
     sim_.RunFor(std::chrono::seconds(1));
@@ -103,7 +103,7 @@ TEST_F(ClientRequestsTest, TheNextLeaderFinishesARevocation) {
 TEST_F(ClientRequestsTest, ALargeDeletionGoesInPartsUnlessItMustBeAtomic) {
   Fill(3600);
   RaiseFormat();
-  const Op all = Op::DeleteRange(KeyRange::Prefix("k/"));
+  const Op all = Op::DeleteRange(KeySelector::Prefix("k/"));
   EXPECT_EQ(Commit({.then = {Op::Put("other", "v"), all}}).status(), ErrTooMuchWork());
   EXPECT_EQ(Value(leader_, "other"), "");
   EXPECT_EQ(KeysOn(leader_), kKeys);
@@ -132,9 +132,9 @@ TEST_F(ClientRequestsTest, ALargeReadLeavesTheCallersThread) {
   Fill(3600);
   int64_t count = 0;
   const auto note = [&](absl::StatusOr<RangeResult> result) { count = result->count; };
-  leader_->store->Range(KeyRange::Prefix("k/0000"), {}, note);
+  leader_->store->Range(KeySelector::Prefix("k/0000"), {}, note);
   EXPECT_EQ(count, 10);
-  leader_->store->Range(KeyRange::Prefix("k/"), {}, note);
+  leader_->store->Range(KeySelector::Prefix("k/"), {}, note);
   EXPECT_EQ(count, 10);
   sim_.RunFor(std::chrono::seconds(1));
   EXPECT_EQ(count, kKeys);

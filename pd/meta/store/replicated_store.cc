@@ -70,7 +70,7 @@ TxnResult ToResult(const Response& answer) {
   return result;
 }
 
-absl::StatusOr<RangeResult> ReadKeys(const StateMachine& machine, const KeyRange& range,
+absl::StatusOr<RangeResult> ReadKeys(const StateMachine& machine, const KeySelector& range,
                                      const RangeOptions& options, WorkBudget* budget) {
   StateMachine::ReadView view = machine.TakeSnapshot();
   ASSIGN_OR_RETURN(int64_t revision, view.Resolve(options.revision));
@@ -88,7 +88,8 @@ absl::StatusOr<RangeResult> ReadKeys(const StateMachine& machine, const KeyRange
 
 // By the members' stored attributes, which may predate this process.
 int NewestAnnouncedFormat(MetaStore* store) {
-  const auto found = store->RangeLocal(KeyRange::Prefix(KeyRoot(store->cluster_id()) + "member/"));
+  const auto found =
+      store->RangeLocal(KeySelector::Prefix(KeyRoot(store->cluster_id()) + "member/"));
   int newest = 0;
   if (!found.ok()) return newest;
   for (const KeyValue& kv : found->kvs) {
@@ -193,12 +194,12 @@ void ReplicatedStore::FillHeader(etcdserverpb::ResponseHeader* header) const {
 
 // --- Data ---------------------------------------------------------------------------------------
 
-absl::StatusOr<RangeResult> ReplicatedStore::RangeLocal(const KeyRange& range,
+absl::StatusOr<RangeResult> ReplicatedStore::RangeLocal(const KeySelector& range,
                                                         const RangeOptions& options) {
   return ReadKeys(machine(), range, options, /*budget=*/nullptr);
 }
 
-void ReplicatedStore::Range(KeyRange range, RangeOptions options,
+void ReplicatedStore::Range(KeySelector range, RangeOptions options,
                             Callback<absl::StatusOr<RangeResult>> done) {
   replica_->Linearize([this, range = std::move(range), options,
                        done = std::move(done)](absl::Status status) mutable {
@@ -329,8 +330,9 @@ void ReplicatedStore::LoadClusterId() {
 
 absl::Status ReplicatedStore::LoadFormat() {
   if (cluster_id() == 0) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const RangeResult found,
-                   RangeLocal(KeyRange::Single(KeyRoot(cluster_id()) + kClusterFormatRecord), {}));
+  ASSIGN_OR_RETURN(
+      const RangeResult found,
+      RangeLocal(KeySelector::Single(KeyRoot(cluster_id()) + kClusterFormatRecord), {}));
   int format = 0;
   // The leader reports a damaged record, which can be repaired only while the members run.
   if (found.kvs.empty() || !absl::SimpleAtoi(found.kvs[0].value, &format)) return absl::OkStatus();

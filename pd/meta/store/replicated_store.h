@@ -80,9 +80,9 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   void FillHeader(etcdserverpb::ResponseHeader* header) const;
 
   // --- MetaStore ----------------------------------------------------------------------------
-  void Range(KeyRange range, RangeOptions options,
+  void Range(KeySelector range, RangeOptions options,
              Callback<absl::StatusOr<RangeResult>> done) override;
-  absl::StatusOr<RangeResult> RangeLocal(const KeyRange& range,
+  absl::StatusOr<RangeResult> RangeLocal(const KeySelector& range,
                                          const RangeOptions& options) override;
   void Commit(Txn txn, Callback<absl::StatusOr<TxnResult>> done) override;
   std::unique_ptr<WatchHandle> Watch(WatchOptions options,

@@ -54,7 +54,7 @@ Member ToMember(const etcdserverpb::Member& m) {
 
 void ReplicatedStore::ReadAttributes(std::vector<Member>* members) const {
   const std::string root = KeyRoot(cluster_id()) + "member/";
-  auto found = const_cast<ReplicatedStore*>(this)->RangeLocal(KeyRange::Prefix(root), {});
+  auto found = const_cast<ReplicatedStore*>(this)->RangeLocal(KeySelector::Prefix(root), {});
   if (!found.ok()) return;
   for (const KeyValue& kv : found->kvs) {
     std::string_view rest = std::string_view(kv.key).substr(root.size());
@@ -120,7 +120,7 @@ void ReplicatedStore::RemoveMember(MemberId id, Callback<absl::Status> done) {
       MembershipOp::kRemove, member, [this, id, done = std::move(done)](absl::Status s) mutable {
         if (s.ok()) {
           Txn txn;
-          txn.then.push_back(Op::DeleteRange(KeyRange::Prefix(MemberRoot(cluster_id(), id))));
+          txn.then.push_back(Op::DeleteRange(KeySelector::Prefix(MemberRoot(cluster_id(), id))));
           Commit(std::move(txn), [](absl::StatusOr<TxnResult>) {});
         }
         std::move(done)(std::move(s));

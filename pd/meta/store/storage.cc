@@ -46,7 +46,7 @@ absl::StatusOr<Storage::Records> ReadRecords(const StateMachine& machine,
     return true;
   };
   RETURN_IF_ERROR(
-      View(*state.snapshot, state.revision).Scan(KeyRange::Prefix(prefix), false, keep));
+      View(*state.snapshot, state.revision).Scan(KeySelector::Prefix(prefix), false, keep));
   return records;
 }
 

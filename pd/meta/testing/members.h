@@ -131,7 +131,7 @@ class MembersTest : public testing::Test {
     return leader;
   }
   static std::string Value(Node* node, const std::string& key) {
-    auto found = node->store->RangeLocal(KeyRange::Single(key), {});
+    auto found = node->store->RangeLocal(KeySelector::Single(key), {});
     return found.ok() && !found->kvs.empty() ? found->kvs[0].value : "";
   }
   static etcdserverpb::PutRequest Put(const std::string& key, std::string value) {

@@ -86,16 +86,16 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     auto state = context_->store->machine().TakeSnapshot();
     std::optional<meta::KeyValue> ahead;
     bool ours = false;
-    RETURN_IF_ERROR(meta::View(*state.snapshot, state.revision, budget)
-                        .Scan(meta::KeyRange::Prefix(Prefix(name_)), true, [&](meta::KeyValue kv) {
-                          ours = ours || (kv.key == place_.key &&
-                                          kv.create_revision == place_.create_revision);
-                          if (kv.create_revision < place_.create_revision &&
-                              (!ahead || kv.create_revision > ahead->create_revision)) {
-                            ahead = std::move(kv);
-                          }
-                          return true;
-                        }));
+    RETURN_IF_ERROR(
+        meta::View(*state.snapshot, state.revision, budget)
+            .Scan(meta::KeySelector::Prefix(Prefix(name_)), true, [&](meta::KeyValue kv) {
+              ours = ours || (kv.key == place_.key && kv.create_revision == place_.create_revision);
+              if (kv.create_revision < place_.create_revision &&
+                  (!ahead || kv.create_revision > ahead->create_revision)) {
+                ahead = std::move(kv);
+              }
+              return true;
+            }));
     if (!ours) return NotFound("etcdserver: requested lease not found");
     return Ahead{std::move(ahead), state.revision};
   }
@@ -104,7 +104,8 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     if (!ahead.ok()) return Finish(ahead.status());
     if (!ahead->place) return Finish(place_);
     auto watch = context_->store->Watch(
-        {.range = meta::KeyRange::Single(ahead->place->key), .start_revision = ahead->revision + 1},
+        {.range = meta::KeySelector::Single(ahead->place->key),
+         .start_revision = ahead->revision + 1},
         [self = shared_from_this()](meta::WatchBatch batch) {
           const bool gone = batch.compact_revision != 0 ||
                             std::any_of(batch.events.begin(), batch.events.end(),
@@ -167,7 +168,7 @@ absl::StatusOr<std::optional<meta::KeyValue>> Owner(EtcdContext* context, const 
   auto state = context->store->machine().TakeSnapshot();
   std::optional<meta::KeyValue> owner;
   RETURN_IF_ERROR(meta::View(*state.snapshot, state.revision, budget)
-                      .Scan(meta::KeyRange::Prefix(Prefix(name)), false, [&](meta::KeyValue kv) {
+                      .Scan(meta::KeySelector::Prefix(Prefix(name)), false, [&](meta::KeyValue kv) {
                         if (!owner || kv.create_revision < owner->create_revision) {
                           owner = std::move(kv);
                         }

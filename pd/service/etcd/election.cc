@@ -83,7 +83,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
 
   void Start(const std::string& name) {
     name_ = name;
-    auto watch = context_->store->Watch({.range = meta::KeyRange::Prefix(name + "/")},
+    auto watch = context_->store->Watch({.range = meta::KeySelector::Prefix(name + "/")},
                                         [weak = weak_from_this()](meta::WatchBatch) {
                                           if (auto self = weak.lock()) self->Send();
                                         });

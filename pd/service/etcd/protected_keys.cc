@@ -11,17 +11,17 @@
 namespace tikv::pd::etcd {
 namespace {
 
-std::vector<meta::KeyRange> ProtectedRanges(uint64_t cluster_id) {
-  using meta::KeyRange;
-  if (cluster_id == 0) return {KeyRange::Prefix("/pd/")};
+std::vector<meta::KeySelector> ProtectedRanges(uint64_t cluster_id) {
+  using meta::KeySelector;
+  if (cluster_id == 0) return {KeySelector::Prefix("/pd/")};
   const std::string root = meta::KeyRoot(cluster_id);
-  return {KeyRange::Single("/pd/cluster_id"), KeyRange::Single(root + "alloc_id"),
-          KeyRange::Single(root + "timestamp"), KeyRange::Single(root + "raft"),
-          KeyRange::Prefix(root + "raft/")};
+  return {KeySelector::Single("/pd/cluster_id"), KeySelector::Single(root + "alloc_id"),
+          KeySelector::Single(root + "timestamp"), KeySelector::Single(root + "raft"),
+          KeySelector::Prefix(root + "raft/")};
 }
 
-absl::Status CheckKeys(uint64_t cluster_id, const meta::KeyRange& written) {
-  for (const meta::KeyRange& range : ProtectedRanges(cluster_id)) {
+absl::Status CheckKeys(uint64_t cluster_id, const meta::KeySelector& written) {
+  for (const meta::KeySelector& range : ProtectedRanges(cluster_id)) {
     // Two ranges overlap when one holds the first key of the other.
     if (written.contains(range.key) || range.contains(written.key)) {
       return PermissionDenied("only cluster members (security.member-cn) may change {}", range.key);
@@ -40,13 +40,13 @@ absl::Status CheckClientWrite(uint64_t id, const meta_storagepb::DeleteRequest& 
   return CheckKeys(id, {request.key(), request.range_end()});
 }
 absl::Status CheckClientWrite(uint64_t id, const v3lockpb::LockRequest& request) {
-  return CheckKeys(id, meta::KeyRange::Prefix(request.name() + "/"));
+  return CheckKeys(id, meta::KeySelector::Prefix(request.name() + "/"));
 }
 absl::Status CheckClientWrite(uint64_t id, const v3lockpb::UnlockRequest& request) {
   return CheckKeys(id, {request.key(), ""});
 }
 absl::Status CheckClientWrite(uint64_t id, const v3electionpb::CampaignRequest& request) {
-  return CheckKeys(id, meta::KeyRange::Prefix(request.name() + "/"));
+  return CheckKeys(id, meta::KeySelector::Prefix(request.name() + "/"));
 }
 absl::Status CheckClientWrite(uint64_t id, const v3electionpb::ProclaimRequest& request) {
   return CheckKeys(id, {request.leader().key(), ""});

@@ -150,7 +150,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
     } else if (watches_.contains(id)) {
       return Refuse("etcdserver: mvcc: watch ID already exists");
     }
-    meta::KeyRange range{request.key(), request.range_end()};
+    meta::KeySelector range{request.key(), request.range_end()};
     if (range.key.empty()) range.key.assign(1, '\0');
     if (!share_->Take(WeightOf(request))) return Refuse("this name has too many watches");
     if (!context_->watches->Take(WeightOf(request))) {

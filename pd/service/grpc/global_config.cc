@@ -46,7 +46,7 @@ void LoadGlobalConfig(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& req
                          : PathOf(request.config_path());
   if (!path.ok()) return responder.Fail(path.status());
   cluster->host().meta->Range(
-      meta::KeyRange::Prefix(*path), {},
+      meta::KeySelector::Prefix(*path), {},
       [path = *path, names = request.names(),
        responder = std::move(responder)](absl::StatusOr<meta::RangeResult> found) mutable {
         if (!found.ok()) return responder.Fail(found.status());
@@ -106,7 +106,7 @@ absl::StatusOr<MetaWatch> WatchGlobalConfig(Cluster* cluster,
                                             const rpc::ServerStream& stream) {
   ASSIGN_OR_RETURN(const std::string path, PathOf(request.config_path()));
   return cluster->host().meta->Watch(
-      {.range = meta::KeyRange::Prefix(path),
+      {.range = meta::KeySelector::Prefix(path),
        .start_revision = request.revision(),
        .prev_kv = true},
       std::bind_front(SendConfigChanges, stream, cluster->cluster_id()));

@@ -103,7 +103,7 @@ absl::StatusOr<MetaWatch> WatchKeyspaces(Cluster* cluster,
   const uint64_t id = cluster->cluster_id();
   RETURN_IF_ERROR(CheckClusterId(id, request.header().cluster_id()));
   meta::WatchOptions options;
-  options.range = meta::KeyRange::Prefix(cluster->keys().Keyspaces());
+  options.range = meta::KeySelector::Prefix(cluster->keys().Keyspaces());
   // Taken before the list is read: a change in between is sent twice instead of never.
   options.start_revision = cluster->host().meta->revision() + 1;
   std::vector<Keyspace> all;

@@ -66,7 +66,7 @@ absl::StatusOr<MetaWatch> WatchRange(Cluster* cluster, const meta_storagepb::Wat
 // Makes the change.  With `prev_kv` it first reads the range, to show what was there before.
 template <class Response>
 void ReadThenCommit(
-    Cluster* cluster, meta::KeyRange range, bool prev_kv, meta::Txn txn,
+    Cluster* cluster, meta::KeySelector range, bool prev_kv, meta::Txn txn,
     rpc::Responder<Response> responder,
     std::function<void(const meta::RangeResult&, const meta::TxnResult&, Response*)> fill) {
   meta::MetaStore* store = cluster->host().meta;
@@ -129,7 +129,7 @@ void PutKey(Cluster* cluster, const meta_storagepb::PutRequest& request,
   meta::Txn txn;
   txn.then = {meta::Op::Put(request.key(), request.value(), request.lease())};
   ReadThenCommit<meta_storagepb::PutResponse>(
-      cluster, meta::KeyRange::Single(request.key()), request.prev_kv(), std::move(txn),
+      cluster, meta::KeySelector::Single(request.key()), request.prev_kv(), std::move(txn),
       std::move(responder),
       [id = cluster->cluster_id()](const meta::RangeResult& before, const meta::TxnResult& result,
                                    meta_storagepb::PutResponse* r) {

@@ -91,8 +91,7 @@ bool TryScanRegions(Cluster* cluster, const pdpb::ScanRegionsRequest& request,
 bool TryBatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& request,
                          Reply<pdpb::BatchScanRegionsResponse>* reply) {
   std::vector<KeyRange> ranges;
-  for (const auto& range : request.ranges())
-    ranges.emplace_back(range.start_key(), range.end_key());
+  for (const auto& range : request.ranges()) ranges.push_back({range.start_key(), range.end_key()});
   auto regions = cluster->regions().Lookup([&](const RegionTable& t) {
     return t.BatchScan(ranges, request.limit(), request.contain_all_key_range());
   });
@@ -102,7 +101,7 @@ bool TryBatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& 
                                        : pdpb::UNKNOWN);
     return true;
   }
-  if (!ranges.empty() && IsWithheld(cluster, ranges.front().first, *regions, *reply)) return false;
+  if (!ranges.empty() && IsWithheld(cluster, ranges.front().start, *regions, *reply)) return false;
   pdpb::BatchScanRegionsResponse r;
   for (const RegionPtr& region : *regions) FillRegion(*region, r.add_regions());
   reply->Send(std::move(r));

@@ -18,7 +18,7 @@ std::string DescribeChange(const Needs& needs) {
   if (!needs.safe_points.empty()) return KeyspaceDetail(needs.safe_points.front());
   if (needs.changes_groups) return KeyspaceDetail(needs.groups.front());
   if (needs.changes_alarms) return "alarm";
-  for (const meta::KeyRange& range : needs.writes) {
+  for (const meta::KeySelector& range : needs.writes) {
     for (const std::string_view own : {"/pd/", "resource_group/"}) {
       if (!meta::TouchesPrefix(range, own)) continue;
       const std::string_view key = range.key.starts_with(own) ? std::string_view(range.key) : own;

@@ -20,7 +20,7 @@ constexpr std::string_view kKeyspaceFolders = "/keyspaces/tidb/";
 
 std::string FolderOf(uint32_t keyspace) { return fmt::format("{}{}/", kKeyspaceFolders, keyspace); }
 
-bool Within(const meta::KeyRange& range, std::string_view prefix) {
+bool Within(const meta::KeySelector& range, std::string_view prefix) {
   if (!range.key.starts_with(prefix)) return false;
   const std::string end = PrefixEnd(prefix);
   return end.empty() || (range.end != std::string_view("\0", 1) && range.end <= end);
@@ -33,27 +33,27 @@ bool IsSavedSafePoint(std::string_view key) {
 }
 
 // What clients read in order to connect, and the key of etcd's health check.
-bool IsPublic(const meta::KeyRange& range) {
+bool IsPublic(const meta::KeySelector& range) {
   if (Within(range, "/ms/") || Within(range, "/client/url-mapping")) return true;
   return range.end.empty() && (range.key == "health" || IsSavedSafePoint(range.key));
 }
 
 // What resource controllers and watches of data read.
-bool IsShared(const meta::KeyRange& range) {
+bool IsShared(const meta::KeySelector& range) {
   if (Within(range, kControllerKey)) return true;
   if (!range.end.empty() || !range.key.starts_with(protocol::kBackupConfigPath)) return false;
   const std::string item = range.key.substr(protocol::kBackupConfigPath.size());
   return item == protocol::kHistoryItem || item == protocol::kUnversionedChangeItem;
 }
 
-bool InGrantedPrefix(const Rights& rights, const meta::KeyRange& range) {
+bool InGrantedPrefix(const Rights& rights, const meta::KeySelector& range) {
   for (const std::string& prefix : rights.grant().etcd_prefixes()) {
     if (Within(range, prefix)) return meta::ReservedPrefixIn(range).empty();
   }
   return false;
 }
 
-bool MayRead(const Rights& rights, const meta::KeyRange& range) {
+bool MayRead(const Rights& rights, const meta::KeySelector& range) {
   for (const uint32_t id : rights.grant().keyspaces()) {
     if (Within(range, FolderOf(id))) return true;
     if (Within(range, fmt::format("resource_group/keyspace/settings/{}/", id))) return true;
@@ -61,7 +61,7 @@ bool MayRead(const Rights& rights, const meta::KeyRange& range) {
   return InGrantedPrefix(rights, range) || IsPublic(range) || IsShared(range);
 }
 
-bool MayWrite(const Rights& rights, const meta::KeyRange& range, const Facts& facts) {
+bool MayWrite(const Rights& rights, const meta::KeySelector& range, const Facts& facts) {
   for (const uint32_t id : rights.grant().keyspaces()) {
     if (!Within(range, FolderOf(id))) continue;
     // Where it finds TiDB's keys, PD leaves the whole scope's garbage to TiDB.
@@ -82,10 +82,10 @@ std::string_view ObjectionToSize(const Needs& needs) {
 }
 
 std::string_view ObjectionToKeys(const Rights& rights, const Needs& needs, const Facts& facts) {
-  for (const meta::KeyRange& range : needs.reads) {
+  for (const meta::KeySelector& range : needs.reads) {
     if (!MayRead(rights, range)) return "it reads outside the granted etcd prefixes";
   }
-  for (const meta::KeyRange& range : needs.writes) {
+  for (const meta::KeySelector& range : needs.writes) {
     if (!MayWrite(rights, range, facts)) return "it writes outside the granted etcd prefixes";
   }
   for (const int64_t lease : needs.leases) {

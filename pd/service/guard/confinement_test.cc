@@ -74,7 +74,7 @@ TEST_F(ConfinementTest, AReadOnlyGrantChangesNothing) {
   protocol::Grant grant = tenant_.grant();
   grant.set_read_only(true);
   const protocol::Rights reader(grant);
-  const meta::KeyRange key = meta::KeyRange::Single("a/x");
+  const meta::KeySelector key = meta::KeySelector::Single("a/x");
   for (const Needs& needs :
        {Needs{.reads = {key}}, Needs{.groups = {1}}, Needs{.regions = {1}, .only_shows = true}}) {
     EXPECT_EQ(Objection(&reader, needs, facts_), "");

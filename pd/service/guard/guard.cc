@@ -21,7 +21,7 @@ namespace {
 // From the record, which followers have too.
 bool HasOwnGc(meta::MetaStore* store, uint32_t id) {
   const Keys keys(meta::KeyRoot(store->cluster_id()));
-  const auto found = store->RangeLocal(meta::KeyRange::Single(keys.Keyspace(id)));
+  const auto found = store->RangeLocal(meta::KeySelector::Single(keys.Keyspace(id)));
   Keyspace keyspace;
   return found.ok() && !found->kvs.empty() && keyspace.ParseFromString(found->kvs[0].value) &&
          keyspace.state() == keyspacepb::ENABLED && HasOwnSafePoints(keyspace);

@@ -27,7 +27,7 @@ concept OneOf = (std::same_as<T, Types> || ...);
 
 // ---- Keys ----
 
-void AddPut(meta::KeyRange keys, int64_t lease, Needs* needs) {
+void AddPut(meta::KeySelector keys, int64_t lease, Needs* needs) {
   needs->writes.push_back(std::move(keys));
   needs->leases.push_back(lease);
   needs->grows = true;
@@ -48,10 +48,10 @@ void Add(const OneOf<kv::DeleteRangeRequest, meta_storagepb::DeleteRequest> auto
   needs->writes.push_back({r.key(), r.range_end()});
 }
 void Add(const meta_storagepb::PutRequest& r, Needs* needs) {
-  AddPut(meta::KeyRange::Single(r.key()), r.lease(), needs);
+  AddPut(meta::KeySelector::Single(r.key()), r.lease(), needs);
 }
 void Add(const kv::PutRequest& r, Needs* needs) {
-  AddPut(meta::KeyRange::Single(r.key()), r.lease(), needs);
+  AddPut(meta::KeySelector::Single(r.key()), r.lease(), needs);
   // It stores the old value again, so a burst of small requests could write gigabytes.
   if (r.ignore_value()) needs->admin_only = "ignore_value needs the role admin";
 }
@@ -110,19 +110,19 @@ void Add(const OneOf<kv::LeaseRevokeRequest, kv::LeaseKeepAliveRequest,
 void Add(const kv::LeaseLeasesRequest&, Needs* needs) { needs->grant = true; }
 
 void Add(const OneOf<v3lockpb::LockRequest, v3electionpb::CampaignRequest> auto& r, Needs* needs) {
-  AddPut(meta::KeyRange::Prefix(r.name() + "/"), r.lease(), needs);
+  AddPut(meta::KeySelector::Prefix(r.name() + "/"), r.lease(), needs);
 }
 void Add(const v3lockpb::UnlockRequest& r, Needs* needs) {
-  needs->writes.push_back(meta::KeyRange::Single(r.key()));
+  needs->writes.push_back(meta::KeySelector::Single(r.key()));
 }
 void Add(const v3electionpb::ProclaimRequest& r, Needs* needs) {
-  AddPut(meta::KeyRange::Single(r.leader().key()), r.leader().lease(), needs);
+  AddPut(meta::KeySelector::Single(r.leader().key()), r.leader().lease(), needs);
 }
 void Add(const v3electionpb::ResignRequest& r, Needs* needs) {
-  needs->writes.push_back(meta::KeyRange::Single(r.leader().key()));
+  needs->writes.push_back(meta::KeySelector::Single(r.leader().key()));
 }
 void Add(const v3electionpb::LeaderRequest& r, Needs* needs) {
-  needs->reads.push_back(meta::KeyRange::Prefix(r.name() + "/"));
+  needs->reads.push_back(meta::KeySelector::Prefix(r.name() + "/"));
 }
 
 // ---- Garbage collection ----

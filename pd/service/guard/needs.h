@@ -13,8 +13,8 @@ namespace tikv::pd::guard {
 
 // Covers every branch of a transaction, whether or not it runs.
 struct Needs {
-  std::vector<meta::KeyRange> reads;
-  std::vector<meta::KeyRange> writes;
+  std::vector<meta::KeySelector> reads;
+  std::vector<meta::KeySelector> writes;
   std::vector<int64_t> leases;  // That it uses, inspects or ends; 0 is none.
   // By keyspace, which may be kNullKeyspace:
   std::vector<uint32_t> safe_points;  // That it moves or holds.

@@ -19,7 +19,8 @@ constexpr uint64_t kAwaitsCopyVersion = 1;
 absl::StatusOr<AccessTable> ReadTable(meta::MetaStore* store, uint64_t cluster_id,
                                       const Host& host) {
   const std::string root = meta::KeyRoot(cluster_id) + kTableRecords;
-  ASSIGN_OR_RETURN(const meta::RangeResult found, store->RangeLocal(meta::KeyRange::Prefix(root)));
+  ASSIGN_OR_RETURN(const meta::RangeResult found,
+                   store->RangeLocal(meta::KeySelector::Prefix(root)));
   AccessTable table;
   if (found.kvs.empty()) return table;
   const auto head = std::ranges::find(found.kvs, root + "head", &meta::KeyValue::key);

@@ -253,7 +253,7 @@ TEST_F(RoutesTest, LabelRulesSurviveALeaderChangeAndThenExpire) {
 
   sim_.RunFor(std::chrono::seconds(4));
   EXPECT_EQ(Json::parse(Ask("GET", base + "rules").body).size(), 1u);
-  const auto records = meta::KeyRange::Prefix(meta::KeyRoot(42) + "region_label/schema");
+  const auto records = meta::KeySelector::Prefix(meta::KeyRoot(42) + "region_label/schema");
   EXPECT_EQ(meta_.RangeLocal(records, {})->kvs.size(), 1u);
   EXPECT_EQ(Ask("GET", "/pd/api/v1/region/id/2/label/k").body, "\"v\"\n");
   EXPECT_EQ(Ask("DELETE", base + "rule/schema%2Fdb%2Ft0").status, 200);
@@ -404,7 +404,7 @@ TEST_F(RoutesTest, EndsAContinuousBackup) {
   EXPECT_EQ(Read("backup/status")["log"]["time"], "1970-01-01T00:00:01.250Z");
   for (int repeat = 0; repeat < 2; ++repeat) {
     EXPECT_THAT(Ask("DELETE", "/pd/api/v1/backup/log").body, testing::HasSubstr("is ended"));
-    EXPECT_TRUE(meta_.RangeLocal(meta::KeyRange::Prefix(items), {})->kvs.empty());
+    EXPECT_TRUE(meta_.RangeLocal(meta::KeySelector::Prefix(items), {})->kvs.empty());
     EXPECT_THAT(Read("gc/status").dump(),
                 testing::AllOf(testing::HasSubstr("other"),
                                testing::Not(testing::HasSubstr("backup-log"))));

@@ -22,7 +22,7 @@ std::string BackupItemKey(std::string_view item) {
 // nullopt without the item.  Any client can write it, so what is no number counts as 0.
 absl::StatusOr<std::optional<uint64_t>> ReadPosition(Cluster& cluster, std::string_view item) {
   ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   cluster.host().meta->RangeLocal(meta::KeyRange::Single(BackupItemKey(item))));
+                   cluster.host().meta->RangeLocal(meta::KeySelector::Single(BackupItemKey(item))));
   if (found.kvs.empty()) return std::optional<uint64_t>();
   return std::optional(ParseDecimal(found.kvs[0].value).value_or(0));
 }
@@ -30,7 +30,7 @@ absl::StatusOr<std::optional<uint64_t>> ReadPosition(Cluster& cluster, std::stri
 // Null without the item, or if it is malformed.
 absl::StatusOr<Json> ReadRecord(Cluster& cluster, std::string_view item) {
   ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   cluster.host().meta->RangeLocal(meta::KeyRange::Single(BackupItemKey(item))));
+                   cluster.host().meta->RangeLocal(meta::KeySelector::Single(BackupItemKey(item))));
   const Json record = found.kvs.empty() ? Json() : ParseJson(found.kvs[0].value).value_or(Json());
   return record.is_object() ? record : Json();
 }

@@ -290,7 +290,7 @@ void DeleteGcBarrier(Api& api, const CallPtr& call) {
 absl::Status CheckHistoryMayStart(Api& api, uint64_t ts) {
   const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kRestoreItem);
   ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   api.meta().RangeLocal(meta::KeyRange::Single(key)));
+                   api.meta().RangeLocal(meta::KeySelector::Single(key)));
   const Json restore = found.kvs.empty() ? Json() : ParseJson(found.kvs[0].value).value_or(Json());
   if (JsonMember(restore, "finished", true)) {
     return InvalidArgument("the start of history can be set only during a restore");

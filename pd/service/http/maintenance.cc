@@ -18,7 +18,7 @@ std::string LockKey(Api& api) { return Root(api) + "lock"; }
 // The tasks that run: none or one.
 void Load(Api& api, const CallPtr& call, std::function<void(std::vector<Json>)> then) {
   const std::string lock = LockKey(api);
-  api.meta().Range(meta::KeyRange::Prefix(Root(api)), {},
+  api.meta().Range(meta::KeySelector::Prefix(Root(api)), {},
                    [call, lock, then = std::move(then)](absl::StatusOr<meta::RangeResult> found) {
                      if (!found.ok()) return call->Error(found.status());
                      std::vector<Json> tasks;

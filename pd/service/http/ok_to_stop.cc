@@ -27,7 +27,7 @@ struct Record {
 void ReadRecord(Api& api, const CallPtr& call, std::function<void(Record)> then) {
   const std::string key = meta::KeyRoot(api.cluster().cluster_id()) + "stop_reservations";
   api.meta().Range(
-      meta::KeyRange::Single(key), {},
+      meta::KeySelector::Single(key), {},
       [&api, call, key, then = std::move(then)](absl::StatusOr<meta::RangeResult> found) {
         if (!found.ok()) return call->Error(found.status());
         const meta::KeyValue kv = found->kvs.empty() ? meta::KeyValue() : found->kvs[0];

@@ -14,7 +14,7 @@ struct Check {
 };
 
 void LocalRead(Api& api, Done done) {
-  std::move(done)(api.meta().RangeLocal(meta::KeyRange::Single("health")).ok());
+  std::move(done)(api.meta().RangeLocal(meta::KeySelector::Single("health")).ok());
 }
 
 // A follower needs a leader to follow, the leader must have loaded its state.
@@ -28,7 +28,7 @@ constexpr Check kReady[] = {
     {"etcd-data-corruption", [](Api&, Done done) { std::move(done)(true); }},
     {"etcd-linearizable-read",
      [](Api& api, Done done) {
-       api.meta().Range(meta::KeyRange::Single("health"), {},
+       api.meta().Range(meta::KeySelector::Single("health"), {},
                         [done = std::move(done)](absl::StatusOr<meta::RangeResult> r) mutable {
                           std::move(done)(r.ok());
                         });

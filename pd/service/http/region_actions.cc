@@ -20,7 +20,7 @@ std::optional<KeyRange> HexRange(const CallPtr& call, const std::string& start,
                                  const std::string& end) {
   auto s = Unhex(start), e = Unhex(end);
   if (!s || !e) return call->Refuse(HexError(s ? end : start));
-  return KeyRange(*s, *e);
+  return KeyRange{*s, *e};
 }
 
 void Replicated(Api& api, const CallPtr& call) {
@@ -29,7 +29,7 @@ void Replicated(Api& api, const CallPtr& call) {
   }
   auto range = HexRange(call, call->Query("startKey"), call->Query("endKey"));
   if (!range) return;
-  std::vector<RegionPtr> regions = api.cluster().regions().Scan(range->first, range->second, 0);
+  std::vector<RegionPtr> regions = api.cluster().regions().Scan(range->start, range->end, 0);
   constexpr size_t kPerLock = 256;
   std::string_view state = "REPLICATED";
   for (size_t i = 0; i < regions.size() && state != "PENDING"; i += kPerLock) {
@@ -57,7 +57,7 @@ void Accelerate(Api& api, const CallPtr& call, Json& body) {
   if (!range) return;
   api.cluster().checkers().CheckSoon(*range);
   call->Plain(fmt::format("\"Accelerate regions scheduling in a given range [{},{})\"\n",
-                          Hex(range->first), Hex(range->second)),
+                          Hex(range->start), Hex(range->end)),
               200);
 }
 
@@ -68,7 +68,7 @@ void AccelerateBatch(Api& api, const CallPtr& call, Json& body) {
     auto range = BodyRange(call, item);
     if (!range) return;
     api.cluster().checkers().CheckSoon(*range);
-    ranges += fmt::format("[{},{})", Hex(range->first), Hex(range->second));
+    ranges += fmt::format("[{},{})", Hex(range->start), Hex(range->end));
   }
   call->Plain(fmt::format("\"Accelerate regions scheduling in given ranges {}\"\n", ranges), 200);
 }
@@ -81,7 +81,7 @@ std::optional<std::vector<uint64_t>> RegionsToScatter(Api& api, const CallPtr& c
     const auto range = BodyRange(call, body);
     if (!range) return std::nullopt;
     const auto regions = api.cluster().Read([&](const ClusterState& s) {
-      return s.regions.Scan(range->first, range->second, kMaxScattered + 1);
+      return s.regions.Scan(range->start, range->end, kMaxScattered + 1);
     });
     for (const RegionPtr& region : regions) ids.push_back(region->meta.id());
     return ids;

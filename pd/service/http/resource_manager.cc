@@ -43,7 +43,7 @@ absl::Status Put(const std::string& key, const Json& value, Json* config) {
 }
 
 void ShowControllerConfig(Api& api, const CallPtr& call) {
-  api.meta().Range(meta::KeyRange::Single(kControllerKey), {},
+  api.meta().Range(meta::KeySelector::Single(kControllerKey), {},
                    [call](absl::StatusOr<meta::RangeResult> found) {
                      found.ok() ? call->Reply(Stored(found)) : call->Error(found.status());
                    });
@@ -51,7 +51,7 @@ void ShowControllerConfig(Api& api, const CallPtr& call) {
 
 void SetControllerConfig(Api& api, const CallPtr& call, Json& body) {
   if (!body.is_object()) return call->Message("json: cannot unmarshal into map", 400);
-  api.meta().Range(meta::KeyRange::Single(kControllerKey), {},
+  api.meta().Range(meta::KeySelector::Single(kControllerKey), {},
                    [&api, call, items = std::move(body)](absl::StatusOr<meta::RangeResult> found) {
                      if (!found.ok()) return call->Error(found.status());
                      Json config = Stored(found);

@@ -118,9 +118,9 @@ void RaftStore::SetDiskUsage(DiskUsage usage, bool room_to_reclaim) {
   services_->PostToAll([=](Shard& shard) { shard.SetDiskUsage(usage, room_to_reclaim); });
 }
 
-void RaftStore::OnDataShrunk(std::vector<engine::KeyRange> ranges) {
+void RaftStore::OnDataShrunk(std::vector<KeyRange> ranges) {
   services_->PostToAll([ranges = std::move(ranges)](Shard& shard) {
-    for (const engine::KeyRange& range : ranges) shard.OnDataShrunk(range.begin, range.end);
+    for (const KeyRange& range : ranges) shard.OnDataShrunk(range.start, range.end);
   });
 }
 

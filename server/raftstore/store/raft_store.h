@@ -47,7 +47,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   // As the disk's watcher sees it, whenever it changes.
   void SetDiskUsage(DiskUsage usage, bool room_to_reclaim = false);
   // Has the regions in these ranges of data keys measured again soon.
-  void OnDataShrunk(std::vector<engine::KeyRange> ranges);
+  void OnDataShrunk(std::vector<KeyRange> ranges);
   // Raft, BatchRaft and Snapshot.  Before the server listens.
   void RegisterServices(rpc::Server* server);
   // Leaders go to other stores, also those that come later; `done` when none is left, or after

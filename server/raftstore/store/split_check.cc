@@ -66,10 +66,10 @@ class KeySampler {
 };
 
 absl::StatusOr<RangeEstimate> EstimateRegion(const engine::KvEngine& engine,
-                                             const engine::KeyRange& range) {
+                                             const KeyRange& range) {
   RangeEstimate total;
   for (const engine::Cf cf : engine::kDataCfs) {
-    ASSIGN_OR_RETURN(const RangeEstimate part, engine.Estimate(cf, range.begin, range.end));
+    ASSIGN_OR_RETURN(const RangeEstimate part, engine.Estimate(cf, range.start, range.end));
     total.bytes += part.bytes;
     total.keys += part.keys;
   }
@@ -77,12 +77,12 @@ absl::StatusOr<RangeEstimate> EstimateRegion(const engine::KvEngine& engine,
 }
 
 // Feeds the live entries of all column families to the sampler, merged by key.
-absl::Status SampleRegion(const engine::KvEngine& engine, const engine::KeyRange& range,
+absl::Status SampleRegion(const engine::KvEngine& engine, const KeyRange& range,
                           KeySampler* sampler) {
   std::vector<std::unique_ptr<engine::Iterator>> families;
   for (const engine::Cf cf : engine::kDataCfs) {
     families.push_back(engine.NewIterator(
-        cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true}));
+        cf, {.lower = range.start, .upper = range.end, .fill_cache = false, .keys_only = true}));
     families.back()->SeekToFirst();
   }
   for (;;) {
@@ -126,12 +126,12 @@ std::vector<std::string> ChooseSplitKeys(const KeySampler& sampler, uint64_t pie
 
 // The first keys of up to `limit` TiDB tables that begin inside the region and have committed data
 // in it.  Takes one seek per table.
-std::vector<std::string> FindTableBorders(const engine::KvEngine& engine,
-                                          const engine::KeyRange& range, size_t limit) {
+std::vector<std::string> FindTableBorders(const engine::KvEngine& engine, const KeyRange& range,
+                                          size_t limit) {
   constexpr size_t kTablePrefixBytes = 9;  // 't' and the table id.
   // With the data prefix, and the marker that the encoding inserts after eight bytes.
   constexpr size_t kStoredPrefixBytes = kTablePrefixBytes + 2;
-  const std::string lower = std::max(range.begin, DataKey("t"));
+  const std::string lower = std::max(range.start, DataKey("t"));
   const std::string upper = std::min(range.end, DataKey("u"));
   if (lower >= upper) return {};
 
@@ -146,7 +146,7 @@ std::vector<std::string> FindTableBorders(const engine::KvEngine& engine,
       continue;
     }
     std::string border = EncodeMemcomparable(key->substr(0, kTablePrefixBytes));
-    if (DataKey(border) > range.begin) borders.push_back(std::move(border));
+    if (DataKey(border) > range.start) borders.push_back(std::move(border));
     it->Seek(PrefixEnd(it->key().substr(0, kStoredPrefixBytes)));
   }
   return borders;
@@ -167,7 +167,7 @@ std::string SplitBoundary(std::string_view data_key) {
 SplitCheckResult RunSplitCheck(const engine::KvEngine& engine, const RaftStoreConfig& config,
                                const SplitCheckTask& task) {
   SplitCheckResult result{task.region, task.version, 0, 0, {}};
-  const engine::KeyRange range{DataKey(task.start), DataEndKey(task.end)};
+  const KeyRange range{DataKey(task.start), DataEndKey(task.end)};
   absl::StatusOr<RangeEstimate> size = EstimateRegion(engine, range);
   if (!size.ok()) return result;
   if (config.split_on_table && !task.forced) {

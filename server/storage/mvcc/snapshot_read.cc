@@ -194,7 +194,8 @@ bool SnapshotRead::Matters(const TxnKey& key, const LockRecord& lock) {
 bool SnapshotRead::MayCommitBefore(const TxnKey& key, const LockRecord& lock) const {
   // While its primary is locked a transaction has not committed, unless it does so asynchronously.
   if (options_.ts == kMaxTimestamp) return lock.primary != key.plain || lock.async_commit;
-  if (lock.start_ts > options_.ts || lock.min_commit_ts > options_.ts) return false;
+  const bool is_older = lock.start_ts <= options_.ts && lock.min_commit_ts <= options_.ts;
+  if (!is_older) return false;
   if (lock.commit_floor < options_.ts) return true;
   // The floor depends on when the store last heard from PD.  So that an ordinary read does not, it
   // reports the lock, as in TiKV, until its client has asked about the transaction.

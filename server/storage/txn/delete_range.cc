@@ -4,7 +4,8 @@
 namespace tikv::server {
 
 Plan PlanOf(const kvrpcpb::DeleteRangeRequest& request) {
-  return {.access = Access::kSettle, .range = KeyRange{request.start_key(), request.end_key()}};
+  return {.access = Access::kSettle,
+          .range = RequestBounds{request.start_key(), request.end_key()}};
 }
 
 Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,

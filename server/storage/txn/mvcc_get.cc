@@ -13,7 +13,7 @@ Refusal Execute(const kvrpcpb::MvccGetByKeyRequest&, Scope* scope,
   return {};
 }
 
-Plan PlanOf(const kvrpcpb::MvccGetByStartTsRequest&) { return {.range = KeyRange()}; }
+Plan PlanOf(const kvrpcpb::MvccGetByStartTsRequest&) { return {.range = RequestBounds()}; }
 
 Refusal Execute(const kvrpcpb::MvccGetByStartTsRequest& request, Scope* scope,
                 kvrpcpb::MvccGetByStartTsResponse* response) {

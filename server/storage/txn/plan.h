@@ -15,8 +15,8 @@
 
 namespace tikv::server {
 
-// A range of plain keys; "" = no bound.
-struct KeyRange {
+// Views of the plain keys that bound a request; "" = no bound.
+struct RequestBounds {
   std::string_view lower;
   std::string_view upper;
 };
@@ -57,7 +57,7 @@ enum class Access : uint8_t {
 // A command that runs while its region is frozen: see FlashbackTask.
 struct FlashbackStep {
   uint64_t start_ts = 0;
-  KeyRange range;
+  RequestBounds range;
   bool last = false;  // The first step freezes the region, and the last thaws it.
   protocol::FenceKind fence = protocol::FenceKind::kNone;  // As declared.
 };
@@ -68,7 +68,7 @@ struct Plan {
   std::string_view primary;  // That its locks are to name.
   // One of these three says where.
   std::vector<std::string_view> keys;
-  std::optional<KeyRange> range;
+  std::optional<RequestBounds> range;
   std::optional<Sweep> sweep;
   uint64_t range_rows = UINT64_MAX;  // The most that it reads of its range.
   // What it finds must stay true up to this time: see ReadBarrier.

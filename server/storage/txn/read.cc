@@ -58,7 +58,7 @@ Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
 }
 
 Plan PlanOf(const kvrpcpb::ScanRequest& request) {
-  KeyRange range{request.start_key(), request.end_key()};
+  RequestBounds range{request.start_key(), request.end_key()};
   if (request.reverse()) std::swap(range.lower, range.upper);
   return {.range = range,
           .range_rows = RowsToRead(request),

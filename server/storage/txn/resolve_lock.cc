@@ -89,7 +89,7 @@ Refusal ResolveFound(const Fates& fates, Scope* scope) {
 }  // namespace
 
 Plan PlanOf(const kvrpcpb::ScanLockRequest& request) {
-  return {.range = KeyRange{request.start_key(), request.end_key()},
+  return {.range = RequestBounds{request.start_key(), request.end_key()},
           .read_ts = request.max_version(),
           .sees_memory_locks = true};
 }
