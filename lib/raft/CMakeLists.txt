@@ -10,7 +10,7 @@ tikv_library(NAME lib_raft_testing PCH proto
 
 tikv_test(NAME lib_raft_test PCH proto
   SOURCES lazy_commit_test.cc lease_test.cc log_test.cc membership_test.cc progress_test.cc
-    quorum_test.cc raw_node_test.cc reconfigure_test.cc safety_test.cc
+    quorum_test.cc raw_node_test.cc reconfigure_test.cc rollback_test.cc safety_test.cc
   DEPS lib_raft lib_raft_testing)
 
 add_subdirectory(scripts)

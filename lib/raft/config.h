@@ -54,6 +54,10 @@ struct Config {
   // election_tick.  false for a replica that is new, so that a new group elects at once.
   bool restarted = false;
 
+  // Its disk is an older copy, so it may lack entries that it has acknowledged, and votes.  Until a
+  // leader has brought it up to date, its vote counts only in a unanimous election.
+  bool rolled_back = false;
+
   // A commit is not announced by messages of its own: followers learn of it with the next append
   // or heartbeat, before the answer to a read of theirs, or with the next tick.  Halves the
   // messages of a busy group.  See also RawNode::AnnounceCommitOf.

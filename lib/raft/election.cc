@@ -1,4 +1,6 @@
 // Elections: campaigning, voting, counting votes.
+#include <algorithm>
+
 #include "lib/base/probe.h"
 #include "lib/env/random.h"
 #include "lib/raft/raft.h"
@@ -6,6 +8,9 @@
 
 namespace tikv::raft {
 namespace {
+
+// In the reject_hint of a granted vote.
+constexpr uint64_t kRolledBackHint = 1;
 
 eraftpb::MessageType ResponseTo(eraftpb::MessageType request) {
   return request == eraftpb::MsgRequestPreVote ? eraftpb::MsgRequestPreVoteResponse
@@ -73,6 +78,7 @@ void Raft::StartCampaign(CampaignKind kind) {
       // Its own vote counts once it is durable, as those of others do.
       eraftpb::Message own = To(voter, ResponseTo(type));
       own.set_term(term);
+      if (rolled_back_) own.set_reject_hint(kRolledBackHint);
       Send(std::move(own));
       continue;
     }
@@ -109,6 +115,7 @@ void Raft::OnVoteRequest(const eraftpb::Message& m) {
   if (granted) {
     // The asker's term: for a pre-vote it differs from ours, and ours would be ignored there.
     answer.set_term(m.term());
+    if (rolled_back_) answer.set_reject_hint(kRolledBackHint);
   } else {
     answer.set_reject(true);
     answer.set_commit(PublicCommit());
@@ -152,6 +159,8 @@ void Raft::OnVoteResponse(const eraftpb::Message& m) {
   if (m.msg_type() != expected) return;  // a late one, of the pre-candidacy before
   RAFT_TELL(config_.log, kInfo, "{} received {}{} from {} at term {}", id(),
             MessageName(m.msg_type()), m.reject() ? " rejection" : "", m.from(), term_);
+  if (!c->Of(m.from()) && !m.reject() && m.reject_hint() == kRolledBackHint)
+    c->rolled_back.push_back(m.from());
   c->Record(m.from(), !m.reject());
   size_t granted = 0;
   size_t refused = 0;
@@ -160,7 +169,12 @@ void Raft::OnVoteResponse(const eraftpb::Message& m) {
   }
   RAFT_TELL(config_.log, kInfo, "{} has received {} {} votes and {} vote rejections", id(), granted,
             MessageName(m.msg_type()), refused);
-  const auto vote_of = [c](uint64_t voter) { return c->Of(voter); };
+  // If all agree, no replica has more than this one, whatever some of them have lost.
+  const bool unanimous = granted == members_.AllVoters().size();
+  const auto vote_of = [c, unanimous](uint64_t voter) {
+    return unanimous || std::ranges::count(c->rolled_back, voter) == 0 ? c->Of(voter)
+                                                                       : std::nullopt;
+  };
   switch (JointVote(members_.voters, members_.outgoing, vote_of)) {
     case VoteResult::kWon:
       if (c->pre) {

@@ -79,6 +79,7 @@ absl::Status Raft::OnAppend(eraftpb::Message& m) {
   }
   // Not beyond what this message vouches for: entries after it may be those of an older leader.
   log_.CommitTo(std::min(m.commit(), last_new));
+  if (rolled_back_ && log_.Matches({m.commit(), term_})) rolled_back_ = false;
   answer.set_index(last_new);
   Send(std::move(answer));
   return absl::OkStatus();
@@ -104,13 +105,18 @@ void Raft::OnHeartbeat(const eraftpb::Message& m) {
   }
   eraftpb::Message answer = To(m.from(), eraftpb::MsgHeartbeatResponse);
   answer.set_context(m.context());
-  if (m.commit() > log_.last_index()) {
+  // With an entry of this term, it has all that was committed with its help.
+  if (rolled_back_ && log_.Matches({m.commit(), term_})) rolled_back_ = false;
+  // An older copy may have other entries in the place of those that it has acknowledged.
+  const uint64_t sure = rolled_back_ ? log_.committed() : log_.last_index();
+  if (m.commit() > sure) {
+    rolled_back_ |= sure > 0;  // An empty replica has dropped its log on purpose.
     // The leader counts on entries that this replica acknowledged and does not have.
     RAFT_TELL(config_.log, kError,
               "{} is told of commit {} by {}, but its log ends at {}: entries were lost", id(),
-              m.commit(), m.from(), log_.last_index());
+              m.commit(), m.from(), sure);
     answer.set_reject(true);
-    answer.set_reject_hint(log_.last_index());
+    answer.set_reject_hint(sure);
   } else {
     log_.CommitTo(m.commit());
   }

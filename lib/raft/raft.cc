@@ -130,6 +130,7 @@ void Raft::BecomeCandidate() {
 
 void Raft::BecomeLeader() {
   CHECK(role() == Role::kCandidate) << "only a candidate becomes leader";
+  rolled_back_ = false;
   EnterTerm(term_);
   leader_ = id();
   auto leadership =

@@ -72,6 +72,7 @@ class Raft {
   uint64_t vote() const { return vote_; }
   eraftpb::HardState hard_state() const;
   uint64_t leader_id() const { return leader_; }
+  bool rolled_back() const { return rolled_back_; }
   Role role() const;
   bool CommittedInTerm() const;
   const Leadership* leadership() const {
@@ -193,6 +194,7 @@ class Raft {
   uint64_t seen_round_ = 0;  // newest heartbeat round of the leader of this term
   // The term in which it may have seen others before it restarted.
   uint64_t forgotten_term_ = 0;
+  bool rolled_back_ = config_.rolled_back;
 
   std::vector<eraftpb::Message> messages_;
   std::vector<eraftpb::Message> after_persist_;

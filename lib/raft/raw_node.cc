@@ -239,6 +239,7 @@ uint64_t RawNode::transferee() const {
 Status RawNode::GetStatus() const {
   Status s;
   s.id = id();
+  s.rolled_back = raft_->rolled_back();
   s.hard_state = hard_state();
   s.soft_state = {leader(), role()};
   s.applied = applied();

@@ -32,6 +32,7 @@ struct Candidacy {
 
   bool pre;  // asks whether it could win, before it disturbs the term
   std::vector<std::pair<uint64_t, bool>> votes;
+  std::vector<uint64_t> rolled_back;  // voters among those; see Config::rolled_back
 };
 
 // A MsgTimeoutNow that is or was under way.  Void once its target has acknowledged a later round.

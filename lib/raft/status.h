@@ -52,7 +52,8 @@ struct Status {
   SoftState soft_state;
   uint64_t applied = 0;
   uint64_t last_index = 0;
-  uint64_t transferee = 0;  // where leadership is being transferred to; 0 = nowhere
+  uint64_t transferee = 0;   // where leadership is being transferred to; 0 = nowhere
+  bool rolled_back = false;  // Config::rolled_back still applies
   eraftpb::ConfState conf_state;
   std::vector<PeerStatus> peers;  // sorted by id; empty unless leader
 };

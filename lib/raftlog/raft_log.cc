@@ -22,6 +22,8 @@ absl::Status RaftLog::Impl::Open() {
   {
     const WriterLock lock(&mutex_);
     index_ = std::move(recovered.index);
+    if (!segments_.empty())
+      stats_.opened_position = (uint64_t{active().sequence} << 32) + recovered.end;
   }
   end_ = durable_end_ = recovered.end;
   // To write over a torn tail would use its part of the key stream twice.

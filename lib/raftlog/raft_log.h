@@ -120,6 +120,9 @@ struct LogStats {
   uint64_t rewritten_bytes = 0;  // Of the above, moved from old segments.
   uint64_t cache_hits = 0;       // Entries read.
   uint64_t cache_misses = 0;
+  // Positions only grow, also from one process to the next.
+  uint64_t opened_position = 0;   // Where the log ended at Open.
+  uint64_t durable_position = 0;  // Where it ended at the last sync; 0 before the first.
 };
 
 // Where an entry's data is on disk.

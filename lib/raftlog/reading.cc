@@ -224,6 +224,7 @@ std::vector<std::pair<GroupId, uint64_t>> RaftLog::Impl::OlderThan(uint64_t byte
 LogStats RaftLog::Impl::Stats() const {
   const ReaderLock lock(&mutex_);
   LogStats stats = stats_;
+  stats.durable_position = durable_place_;
   stats.groups = index_.group_count();
   stats.entries = index_.entry_count();
   stats.segments = segments_.size();

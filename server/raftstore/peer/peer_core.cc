@@ -31,6 +31,7 @@ absl::Status PeerCore::StartRaft(raft::CommitLimit* limit, bool restarted) {
   config.id = id_.value;
   config.applied = apply_state().applied;
   config.restarted = restarted;
+  config.rolled_back = context_.is_rolled_back && context_.is_rolled_back(region_id(), id_);
   config.election_tick = context_.config->election_ticks;
   config.heartbeat_tick = context_.config->heartbeat_ticks;
   config.lazy_commit = true;

@@ -5,6 +5,7 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -55,6 +56,8 @@ struct PeerContext {
   bool command_kinds = false;      // Entries may say what kind their commands are.
   // Followers' timers stand still until then, because the last process had a longer vote delay.
   MonotonicTime timers_start;
+  // Whether a replica starts with raft::Config::rolled_back.  Empty: none does.
+  std::function<bool(RegionId, PeerId)> is_rolled_back;
 };
 
 //   kUninitialized --> kInstalling <--> kNormal <--> kAsleep

@@ -34,6 +34,17 @@ void PutPeer(RegionId region, PeerId peer, raftlog::LogBatch* batch) {
   batch->Put(region.value, kPeerIdRecord, record);
 }
 
+uint64_t StoredRollback(const raftlog::RaftLog& log, raftlog::GroupId group) {
+  const std::string record = log.Get(group, kRollbackRecord).value_or("");
+  return record.size() == 8 ? GetBig64(record) : 0;
+}
+
+void PutRollback(raftlog::GroupId group, uint64_t id, raftlog::LogBatch* batch) {
+  std::string record;
+  PutBig64(&record, id);
+  batch->Put(group, kRollbackRecord, record);
+}
+
 void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const ApplyState& start,
               raftlog::LogBatch* batch) {
   batch->RemoveGroup(region.value);

@@ -28,6 +28,9 @@ inline constexpr ApplyState kInitialApplyState{kInitialIndex, kInitialIndex, kIn
 inline constexpr std::string_view kPeerIdRecord = "peer";
 // The term and index of a snapshot that was lost half installed, together with the log before it.
 inline constexpr std::string_view kVoteFloorRecord = "vote-floor";
+// With no group: the id of the store's last rollback (server/control/rollback_check.h).  With a
+// region: that of the last one from which its replica has recovered.
+inline constexpr std::string_view kRollbackRecord = "rollback";
 // Records of the store itself are with no group.
 inline constexpr raftlog::GroupId kNoGroup = 0;
 inline constexpr std::string_view kMilestoneRecord = "milestone";
@@ -36,6 +39,9 @@ inline constexpr std::string_view kOwnerRecord = "owner";
 // The replica that the region's log belongs to; 0 if it does not say.
 PeerId StoredPeer(const raftlog::RaftLog& log, RegionId region);
 void PutPeer(RegionId region, PeerId peer, raftlog::LogBatch* batch);
+// 0 without a kRollbackRecord.
+uint64_t StoredRollback(const raftlog::RaftLog& log, raftlog::GroupId group);
+void PutRollback(raftlog::GroupId group, uint64_t id, raftlog::LogBatch* batch);
 // Replaces a group's log by an empty one that continues after `start`.
 void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const ApplyState& start,
               raftlog::LogBatch* batch);

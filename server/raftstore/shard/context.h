@@ -11,6 +11,7 @@
 #include "server/raftstore/peer/peer.h"
 #include "server/raftstore/pipeline/apply_worker.h"
 #include "server/raftstore/pipeline/log_writer.h"
+#include "server/raftstore/pipeline/records.h"
 #include "server/raftstore/shard/shard_output.h"
 #include "server/raftstore/shard/store_health.h"
 
@@ -58,7 +59,10 @@ class ShardContext : public ShardOptions {
              .metrics = metrics,
              .admission = admission,
              .observer = observer,
-             .handover_check = handover_check} {
+             .handover_check = handover_check,
+             .is_rolled_back = [this](RegionId region, PeerId id) {
+               return IsRolledBack(region, id);
+             }} {
     CHECK_LT(index, shards);
     CHECK(!apply_workers.empty() && admission != nullptr && observer != nullptr);
   }
@@ -81,6 +85,13 @@ class ShardContext : public ShardOptions {
     return ShareOf(per_second * static_cast<size_t>(config->tick_interval.count()) / 1000);
   }
 
+  // Whether the replica is from before the store's last rollback, and its log has no record that it
+  // has recovered.  That includes replicas which the older copy lacks.
+  bool IsRolledBack(RegionId region, PeerId id) const {
+    return id.value < rollback_id && StoredRollback(*pipeline->log, region.value) != rollback_id;
+  }
+
+  const uint64_t rollback_id = StoredRollback(*pipeline->log, kNoGroup);
   const StoreId store;
   RegionMap* const regions;
   StoreMetrics* const metrics;

@@ -112,6 +112,10 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
   if (ready.soft_state && !peer.IsLeader()) context_.Announce(peer, ReplicaChange::kFollows);
   if (ready.snapshot.has_value()) return listener_.OnSnapshot(replica, std::move(ready));
   PeerStorage::AddTo(peer.region_id().value, ready, &log_batch_);
+  if (context_.IsRolledBack(peer.region_id(), peer.id()) && !peer.raft().GetStatus().rolled_back) {
+    PutRollback(peer.region_id().value, context_.rollback_id, &log_batch_);
+    ready.must_sync = true;
+  }
   must_sync_ |= ready.must_sync;
   // Even without a write of its own, an acknowledgement may rest on an earlier one.
   if (!ready.must_sync && ready.after_persist.messages.empty()) {

@@ -70,7 +70,7 @@ absl::Status Shard::Load(const Applier& state, MonotonicTime now) {
   context_.observer->OnRegion(self, *region);
   const bool alone = region->peers_size() == 1;
   if (alone) peer->Campaign();  // Nobody else votes: no need to wait.
-  if (!alone && state.merge() == nullptr) {
+  if (!alone && state.merge() == nullptr && !context_.IsRolledBack(peer->region_id(), self)) {
     hibernation_.AddDormant(std::move(peer), now);
   } else {
     replicas_.Add(std::move(peer));
