@@ -46,6 +46,8 @@ absl::Status ImportWriter::AddStored(engine::Cf cf, std::string_view key, std::s
   RETURN_IF_ERROR(Reserve(key, key.size() + value.size() + kChangeOverhead,
                           same_key ? SIZE_MAX : options_.chunk_bytes));
   pair_bytes_ += key.size() + value.size();
+  if (cf == engine::Cf::kWrite && key.size() >= kTimestampBytes)
+    keys_.newest_commit_ts = std::max(keys_.newest_commit_ts, DecodeTimestamp(key));
   AppendChange(&chunk_, cf, key, value);
   return absl::OkStatus();
 }
@@ -69,6 +71,7 @@ absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch, uint64_t t
     changes.clear();
     version.AppendTo(&changes, key);
     RETURN_IF_ERROR(BeginPair(pair, key, changes.size() + 2 * kChangeOverhead));
+    keys_.newest_commit_ts = std::max(keys_.newest_commit_ts, ts);
     chunk_ += changes;
   }
   return absl::OkStatus();

@@ -134,7 +134,7 @@ class ImporterTest : public testing::Test {
   StagingArea staging_{&fs_, &clock_, "/staging", {.max_bytes = 1 << 20}};
   ImportWriterOptions options_{.max_key_bytes = 16, .max_entry_bytes = 1000};
   std::vector<std::string> cleared_on_peers_;
-  uint64_t pd_time_ = 0;
+  uint64_t pd_time_ = 1000;
   int pd_writes_left_ = INT_MAX;
   std::string recorded_;
   const RangeChangeLog changes_{{&clock_, [this](auto done) { std::move(done)(++pd_time_); },
@@ -188,7 +188,7 @@ TEST_F(ImporterTest, PdLearnsOfTheRangeBeforeAndAfter) {
   EXPECT_EQ(engine_.writes, 0);
   pd_writes_left_ = 3;
   EXPECT_EQ(Ingest({meta}).message(), "");
-  EXPECT_EQ(recorded_, (protocol::RangeChange{"c", {'d', 0}, false, 2, 3}.Encode()));
+  EXPECT_EQ(recorded_, (protocol::RangeChange{"c", {'d', 0}, false, 1002, 1003}.Encode()));
   EXPECT_TRUE(Ingest({Stage(BatchOf({"e"})).value()}).has_server_is_busy());
 }
 
@@ -355,6 +355,15 @@ TEST_F(ImporterTest, KeepsTheTimestampsOfEachVersion) {
   AppendTimestamp(&key, kImportTs + 9);
   EXPECT_EQ(WriteRecord::Decode(Stored(engine::Cf::kWrite, key).value())->start_ts, kImportTs + 1);
   EXPECT_EQ(Version(engine::Cf::kDefault, "c"), batch.pairs(0).value());
+}
+
+TEST_F(ImporterTest, RowsMayNotLieAheadOfPd) {
+  pd_time_ = kImportTs - 2;
+  const SSTMeta meta = Stage(BatchOf({"c"})).value();
+  EXPECT_THAT(Ingest({meta}).message(), HasSubstr("ahead of PD"));
+  EXPECT_EQ(engine_.writes, 0);
+  EXPECT_EQ(recorded_, "");
+  EXPECT_EQ(Ingest({meta}).message(), "");
 }
 
 }  // namespace

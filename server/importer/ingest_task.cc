@@ -131,6 +131,14 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     for (const std::string* key : {&(*file)->keys().first, &(*file)->keys().last}) {
       if (!view.Contains(*key)) return view.KeyNotInRegion(*key);
     }
+    // Backups and watches look for an import's rows only until its end.  A restore's fence keeps
+    // them out until PD has passed its rows.
+    const uint64_t commit_ts = (*file)->keys().newest_commit_ts;
+    if (recorded_ && job_.header.flashback_ts == 0 && commit_ts > recorded_->change.begin_ts) {
+      return RegionError::FromMessage(
+          fmt::format("the import's commit timestamp {} is ahead of PD's current timestamp {}",
+                      commit_ts, recorded_->change.begin_ts));
+    }
     files_.push_back(*std::move(file));
     return {};
   }

@@ -33,7 +33,8 @@ struct StagingLimits {
 struct StagedKeys {
   std::string first;
   std::string last;
-  bool has_records = false;  // Some are in the write column family.
+  bool has_records = false;       // Some are in the write column family.
+  uint64_t newest_commit_ts = 0;  // Of those.
 };
 
 // Thread-safe.  Calls may block on the disk, and so may destroying a Handle.
