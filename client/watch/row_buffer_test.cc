@@ -3,10 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
 #include <map>
+#include <sstream>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/file_system.h"
 #include "lib/sim/file_system.h"
 
 namespace tikv::client {
@@ -81,6 +85,21 @@ TEST_F(RowBufferTest, AFullDiskIsAnError) {
   const absl::Status status = RowBuffer(&space_).Add(RowAt(1, 1));
   EXPECT_TRUE(absl::IsResourceExhausted(status));
   EXPECT_THAT(std::string(Message(status)), testing::HasSubstr("cannot spill"));
+}
+
+TEST_F(RowBufferTest, FilesHaveNoPlainRows) {
+  PosixFileSystem files;
+  RowSpace space(kLimit, &files, testing::TempDir(), &random_);
+  RowBuffer buffer(&space);
+  for (uint64_t ts = 1; ts < 4; ++ts) ASSERT_TRUE(buffer.Add(RowAt(ts, 1)).ok());
+  std::stringstream spilled;
+  for (const auto& open : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code closed;
+    if (std::filesystem::read_symlink(open, closed).filename().string().starts_with("tikv-watch-"))
+      spilled << std::ifstream(open.path()).rdbuf();
+  }
+  EXPECT_GT(spilled.str().size(), 2 * kLimit);
+  EXPECT_THAT(spilled.str(), testing::Not(testing::HasSubstr("vvvvvvvv")));
 }
 
 }  // namespace
