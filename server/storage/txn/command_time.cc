@@ -41,6 +41,7 @@ void CommandTask::DescribeTime(Scope* scope) const {
   scope->oracle = &storage_->oracle_;
   scope->issued_ts = storage_->barrier_.floor();
   scope->asked_pd = asked_ != Asked::kNo;
+  scope->fenced = header_.flashback_ts != 0;
   scope->stores_floors = deps_.cluster_format() >= kLockCareFormat;
   if (!hold_) return;
   scope->max_ts = std::max(scope->issued_ts, hold_->bound());

@@ -8,21 +8,23 @@
 namespace tikv::server {
 namespace {
 
-// Reads nothing, but is refused like a command with these timestamps on this range, and if the
-// range lies outside the region.
+// Is refused like a command with these timestamps on this range, if the range lies outside the
+// region, and if its state at the version is still unknown.
 class TimestampCheck final : public Command {
  public:
   TimestampCheck(const Plan& of, Callback<Refusal, StorageError> done)
       : plan_{.range = of.flashback->range,
               .history_ts = of.history_ts,
               .written_ts = of.written_ts},
+        first_step_(!of.flashback->last),
         done_(std::move(done)) {}
 
   const Plan& plan() const override { return plan_; }
   Refusal Run(Scope* scope) override {
     const RegionView& view = scope->reader.view();
     const std::string& first = std::max(scope->span.lower, view.region().start);
-    if (view.Contains(first) && InRange(first, "", scope->span.upper)) return {};
+    if (view.Contains(first) && InRange(first, "", scope->span.upper))
+      return first_step_ ? CheckOldLocks(scope) : Refusal();
     return Abort("InvalidReqRange", fmt::format("the flashback's range has no key in region {}; "
                                                 "under API V2, its keys need the keyspace's prefix",
                                                 view.region().id.value));
@@ -32,7 +34,27 @@ class TimestampCheck final : public Command {
   void Fail(StorageError error) override { std::move(done_)(Refusal(), std::move(error)); }
 
  private:
+  // Rolling such a lock back would make the flashback restore a part of a transaction.
+  Refusal CheckOldLocks(Scope* scope) const {
+    const uint64_t version = plan_.history_ts;
+    for (KeyCursor keys(&scope->reader, engine::Cf::kLock); keys.key() != nullptr; keys.Next()) {
+      const std::optional<LockRecord> lock = scope->reader.Lock(*keys.key());
+      if (!lock || !ChangesValue(lock->type) ||
+          (lock->primary == keys.key()->plain && !lock->async_commit))
+        continue;
+      const uint64_t floor =
+          std::max({lock->start_ts, lock->commit_floor, scope->known.pushed.Limit(lock->txn())});
+      if (floor >= version || lock->min_commit_ts > version) continue;
+      return Abort("KeyIsLocked",
+                   fmt::format("transaction {} still has locks, and may have committed before the "
+                               "flashback's version; try again when they are resolved",
+                               lock->start_ts));
+    }
+    return {};
+  }
+
   const Plan plan_;
+  const bool first_step_;
   Callback<Refusal, StorageError> done_;
 };
 

@@ -102,5 +102,13 @@ TEST_F(FlashbackTest, OneThatGcHasOvertakenCanBeAbandoned) {
   EXPECT_EQ(Get(120, "c"), "new");
 }
 
+TEST_F(FlashbackTest, DoesNotRestoreAPartOfATransaction) {
+  Call<PrewriteResponse>(Puts(10, {"primary", "secondary"}));
+  ASSERT_FALSE(Commit(10, 15, "primary").has_error());
+  EXPECT_THAT(Prepare(20), HasSubstr("transaction 10 still has locks"));
+  ASSERT_FALSE(Commit(10, 15, "secondary").has_error());
+  EXPECT_EQ(Prepare(20), "");
+}
+
 }  // namespace
 }  // namespace tikv::server::txn_testing

@@ -134,6 +134,7 @@ struct Scope {
   bool overtaken = false;
   bool asked_pd = false;        // Since it took its latches, with or without success.
   bool stores_floors = true;    // The cluster format has LockRecord::commit_floor.
+  bool fenced = false;          // It runs behind a fence or a flashback's freeze.
   bool has_lookalikes = false;  // See protocol::kLookalikeKeys.
   // While a command leaves this set, its changes are written, and it runs on the same keys again
   // and finds it here.

@@ -244,6 +244,18 @@ TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
   EXPECT_EQ(Entries(engine::Cf::kDefault), 1);
 }
 
+TEST_F(TxnStorageTest, DeleteRangeWaitsForAnAsyncCommit) {
+  PrewriteRequest prewrite = Puts(10, {"a", "c"});
+  prewrite.set_use_async_commit(true);
+  prewrite.add_secondaries("c");
+  const uint64_t commit_ts = Call<PrewriteResponse>(prewrite).min_commit_ts();
+  DeleteRangeRequest request;
+  request.set_start_key("b");
+  EXPECT_TRUE(Call<DeleteRangeResponse>(request).region_error().has_server_is_busy());
+  for (const char* key : {"a", "c"}) EXPECT_FALSE(Commit(10, commit_ts, key).has_error());
+  EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
+}
+
 TEST_F(TxnStorageTest, DeleteRangeSparesRawKeys) {
   for (const char* key : {"b", "d1", "d2", "f"}) Write(10, key, std::string(300, 'v'));
   engine::WriteBatch raw;

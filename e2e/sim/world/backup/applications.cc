@@ -54,8 +54,9 @@ absl::Status Applications::Commit(Program& program, size_t lane) {
   const size_t id = lanes_.Draw(lane, LeadingNumber(head.value_or("")), txn->start_ts(), &random);
   for (const auto& [key, value] : lanes_.at(id).writes)
     RETURN_IF_ERROR(value ? txn->Put(key, *value) : txn->Delete(key));
-  // Never the primary key, which is the least.
-  if (deletes_ranges_)
+  // A range deletion must not race with the record of an outcome.  That is the primary key, which
+  // is the least, or every key of an async commit.
+  if (deletes_ranges_ && options.commit_mode == client::CommitMode::kTwoPhase)
     RETURN_IF_ERROR(
         txn->Put(fmt::format("scratch/{}{}", random.Uniform(10), lane), std::to_string(id)));
   ASSIGN_OR_RETURN(const auto result, program.OnDriver<absl::StatusOr<client::CommitResult>>(
