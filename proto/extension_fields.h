@@ -20,11 +20,20 @@ Fields ExtensionOf(const google::protobuf::Message& message) {
   std::string bytes;
   unknown.SerializeToString(&bytes);
   if (!fields.ParseFromString(bytes)) fields.Clear();
+  fields.DiscardUnknownFields();  // Those of other extensions.
   return fields;
 }
 
 inline void Extend(google::protobuf::Message* message, const google::protobuf::Message& fields) {
   message->MergeFromString(fields.SerializeAsString());
+}
+
+// For a message that may have the extension already.
+inline void ReplaceExtension(google::protobuf::Message* message, const google::protobuf::Message& fields) {
+  auto* unknown = message->GetReflection()->MutableUnknownFields(message);
+  for (int i = 0; i < fields.GetDescriptor()->field_count(); ++i)
+    unknown->DeleteByNumber(fields.GetDescriptor()->field(i)->number());
+  Extend(message, fields);
 }
 
 // 0 if the request does not name one.

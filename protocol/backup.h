@@ -41,7 +41,7 @@ inline constexpr std::string_view kNewestVersionsHeader = "tikv-newest-versions"
 // the region has exactly that fence, the error is FlashbackInProgress or FlashbackNotPrepared.
 inline constexpr std::string_view kRestoreFenceHeader = "tikv-restore-fence";
 
-// A store's error with this prefix may pass if the request is repeated.
+// Begins the text of an error whose reason is TEMPORARY, for the tikv-ctl of 0.2.0.
 inline constexpr std::string_view kTemporaryPrefix = "temporary failure: ";
 
 // ---- items of PD's global configuration ----

@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "protocol/backup.h"
 #include "protocol/keyspace.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -206,7 +207,8 @@ class Collector {
     }
     obstacle_ = fmt::format("{}: {}{}{}", store, error.msg(), error.region_error().message(),
                             error.kv_error().abort());
-    if (error.has_region_error() || error.msg().starts_with(protocol::kTemporaryPrefix))
+    if (error.has_region_error() ||
+        protocol::ReasonOf(error, error.msg()) == protocol::Reasons::TEMPORARY)
       return absl::OkStatus();
     // Upstream's errors name no path.
     if (const auto& backend = request_.storage_backend();

@@ -49,6 +49,8 @@ absl::StatusOr<bool> HoldsTransactions(ClusterLink* cluster) {
   return !raw;
 }
 
+}  // namespace
+
 absl::Status CheckOtherFamilies(ClusterLink* cluster) {
   for (const char* cf : {"lock", "write"}) {
     // Unlike a scan, this passes the fence of a restore.
@@ -57,8 +59,6 @@ absl::Status CheckOtherFamilies(ClusterLink* cluster) {
   }
   return absl::OkStatus();
 }
-
-}  // namespace
 
 absl::Status DetectTtl(ClusterLink* cluster) {
   if (cluster->has_extensions() || cluster->api() != kvrpcpb::V1) return absl::OkStatus();

@@ -15,4 +15,8 @@ absl::StatusOr<std::vector<std::string>> ChooseParts(ClusterLink* cluster, const
 // Those of a cluster with API V1 and transactional data.
 absl::StatusOr<std::vector<std::string>> PartsWithTransactions(ClusterLink* cluster);
 
+// FailedPrecondition if there are raw keys outside the default column family.  REQUIRES: API V1 or
+// V1TTL.
+absl::Status CheckOtherFamilies(ClusterLink* cluster);
+
 }  // namespace tikv::client

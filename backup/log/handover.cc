@@ -129,7 +129,8 @@ absl::StatusOr<bool> Handover::HasUnloggedData(const Manifest& latest) {
   if (!options_.only.empty()) return false;
   ASSIGN_OR_RETURN(const uint32_t kinds, cluster_.KeyKinds());
   const auto raw = latest.parts.find(kRawPart);
-  if (raw != latest.parts.end() ? raw->second.size > 0 : (kinds & protocol::kRawKeys) != 0)
+  // Only a backup finds those outside the default column family, and then fails.
+  if ((kinds & protocol::kRawKeys) != 0 || (raw != latest.parts.end() && raw->second.size > 0))
     return true;
   return FindsData(&cluster_, {NewBackupRequest(cluster_, kRawPart, 0)});
 }

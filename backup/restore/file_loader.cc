@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
 #include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -154,8 +155,9 @@ class FileLoader {
                                                          std::move(headers)));
     if (!staged.has_error()) return staged;
     const std::string& error = staged.error().message();
-    return error.starts_with(protocol::kTemporaryPrefix) ? absl::UnavailableError(error)
-                                                         : absl::FailedPreconditionError(error);
+    return protocol::ReasonOf(staged.error(), error) == protocol::Reasons::TEMPORARY
+               ? absl::UnavailableError(error)
+               : absl::FailedPreconditionError(error);
   }
 
   absl::Status SetRate(const std::string& address, uint64_t rate) {

@@ -11,6 +11,7 @@
 #include "lib/base/status.h"
 #include "protocol/backup.h"
 #include "protocol/keyspace.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -315,6 +316,21 @@ class RestoreRun {
       state.inexact = result_.inexact;
   }
 
+  // Those that ran before the last backup or piece was complete.
+  void WarnOfLaterImports() {
+    const uint64_t ts = options_.source.TxnTime();
+    const auto is_later = [&](const protocol::RangeChange& change) {
+      return !change.deletion && change.end_ts > ts &&
+             !keys_.at(kTxnPart).from.Within({change.start, change.end}).empty();
+    };
+    const auto first = std::ranges::find_if(changes_, is_later);
+    if (first == changes_.end() || options_.standby) return;
+    progress_.Warn(
+        fmt::format("an import at key \"{}\" ended after that time; if it has given its rows an "
+                    "earlier timestamp, some may be restored",
+                    Printable(first->start)));
+  }
+
   absl::StatusOr<RestorePlan> Plan() {
     if (const Manifest* raw = options_.source.raw; keys_.contains(kRawPart)) {
       ASSIGN_OR_RETURN(const BackupDetails details, repository_.ReadDetails(*raw));
@@ -326,6 +342,7 @@ class RestoreRun {
       changes_.insert(changes_.end(), one.changes.begin(), one.changes.end());
     for (const RangeNote& note : notes_.ranges)
       changes_.insert(changes_.end(), note.details.changes.begin(), note.details.changes.end());
+    WarnOfLaterImports();
     RestorePlan plan = RestorePlan::Of(point_, details, keys_.at(kTxnPart), notes_);
     for (const auto& [start, end] : plan.inexact.ranges()) result_.inexact.Add({start, end});
     return plan;
@@ -391,9 +408,13 @@ absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::str
     ASSIGN_OR_RETURN(const bool has_data, HasData(cluster));
     if (!has_data) return absl::OkStatus();
     if (earlier.finished() && earlier.job == job.job && earlier.ts == job.ts)
-      return AlreadyExists("the cluster has data: the {} has finished already", job.job);
-    return FailedPrecondition("the cluster has data{}; use a new cluster",
-                              earlier.unfinished() ? " from the unfinished " + earlier.job : "");
+      return protocol::WithReason(
+          protocol::Reasons::CLUSTER_HAS_DATA,
+          AlreadyExists("the cluster has data: the {} has finished already", job.job));
+    return protocol::WithReason(
+        protocol::Reasons::CLUSTER_HAS_DATA,
+        FailedPrecondition("the cluster has data{}; use a new cluster",
+                           earlier.unfinished() ? " from the unfinished " + earlier.job : ""));
   });
 }
 

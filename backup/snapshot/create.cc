@@ -132,6 +132,9 @@ class BackupRun {
                                latest_.contains(kTxnPart) && latest_.at(kTxnPart).Keys() > 0;
     if (options_.kind == Kind::kMigration) return std::vector<std::string>{kTxnPart};
     if (continues_txn) return PartsWithTransactions(&cluster_);
+    if (options_.only == kRawPart && cluster_.api() != kvrpcpb::V2 &&
+        absl::IsFailedPrecondition(CheckOtherFamilies(&cluster_)))
+      progress_.Warn("raw keys in the column families lock and write are left out");
     return ChooseParts(&cluster_, options_.only);
   }
 

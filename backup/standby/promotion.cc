@@ -6,6 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/encryption/crypto.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -26,7 +27,8 @@ class Promoter {
 
   absl::StatusOr<RestoreState> Run() {
     if (!state().standby || state().aborted())
-      return FailedPrecondition("the cluster is not a standby");
+      return protocol::WithReason(protocol::Reasons::NOT_A_STANDBY,
+                                  FailedPrecondition("the cluster is not a standby"));
     if (standby().position == 0)
       return FailedPrecondition(
           "the standby has not loaded its first backup; run `tikv-ctl standby follow`");

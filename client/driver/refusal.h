@@ -1,5 +1,4 @@
-// The stores' refusals because of rights, quotas and keyspace states, which only their text tells
-// from other errors.
+// The stores' refusals because of rights, quotas and keyspace states.
 #pragma once
 
 #include <absl/status/status.h>
@@ -8,22 +7,40 @@
 #include <string_view>
 
 #include "lib/base/status.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 
-// The status for a store's error text; nullopt if it is about something else.
-inline std::optional<absl::Status> RefusalIn(std::string_view text) {
-  if (text.starts_with("permission denied for ")) return PermissionDenied("{}", text);
-  if (text.starts_with("storage quota exceeded")) return ResourceExhausted("{}", text);
-  if (text.starts_with("keyspace ") && text.find(" is not enabled") != std::string_view::npos) {
-    return FailedPrecondition("{}", text);
+// The status for a store's error; nullopt if it is about something else.
+inline std::optional<absl::Status> RefusalFor(protocol::Reason reason, std::string_view text) {
+  switch (reason) {
+    case protocol::Reasons::PERMISSION_DENIED:
+      return PermissionDenied("{}", text);
+    case protocol::Reasons::QUOTA_EXCEEDED:
+      return protocol::WithReason(reason, ResourceExhausted("{}", text));
+    case protocol::Reasons::KEYSPACE_CLOSED:
+      return protocol::WithReason(reason, FailedPrecondition("{}", text));
+    default:
+      return std::nullopt;
   }
-  return std::nullopt;
+}
+
+inline std::optional<absl::Status> RefusalIn(const absl::Status& status) {
+  return RefusalFor(protocol::ReasonOf(status), Message(status));
 }
 
 // Whether a store or PD has refused the caller, so that trying again cannot help.
 inline bool IsRefusal(const absl::Status& status) {
-  return absl::IsPermissionDenied(status) || RefusalIn(Message(status)).has_value();
+  return !status.ok() && (absl::IsPermissionDenied(status) || RefusalIn(status).has_value());
+}
+
+// For a final error that is not a transaction's.  OK if `text` is empty.
+inline absl::Status StatusOfStoreError(const google::protobuf::Message& error,
+                                       std::string_view text) {
+  if (text.empty()) return absl::OkStatus();
+  const protocol::Reason reason = protocol::ReasonOf(error, text);
+  if (reason == protocol::Reasons::OUTCOME_UNKNOWN) return Aborted("{}", text);
+  return RefusalFor(reason, text).value_or(InvalidArgument("{}", text));
 }
 
 }  // namespace tikv::client

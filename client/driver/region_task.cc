@@ -98,7 +98,7 @@ void RegionTask::SendToLeader() {
 void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& result) {
   if (!result.ok()) {
     const absl::Status& s = result.status();
-    if (auto refusal = RefusalIn(Message(s))) return Finish(*std::move(refusal));
+    if (auto refusal = RefusalIn(s)) return Finish(*std::move(refusal));
     // InvalidArgument, Unimplemented: the server's word on the request.
     if (s.code() != absl::StatusCode::kUnavailable && s.code() != absl::StatusCode::kCancelled &&
         s.code() != absl::StatusCode::kDeadlineExceeded &&
@@ -121,7 +121,8 @@ void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& resu
     return Finish(Aborted("outcome unknown: {}", error.message()));
   }
   if (Final(error)) {
-    return Finish(RefusalIn(error.message()).value_or(InvalidArgument("{}", error.message())));
+    return Finish(RefusalFor(protocol::ReasonOf(error, error.message()), error.message())
+                      .value_or(InvalidArgument("{}", error.message())));
   }
   cause_ = Unavailable("region {}: {}", target_.region->meta.id(), error.message());
   if (ActOn(error) && ++immediate_ <= kMaxImmediate) return Again();

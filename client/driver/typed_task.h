@@ -12,15 +12,19 @@
 
 namespace tikv::client {
 
-// The text of a reply's own `error` field.  A failed scan or batch get has it in its only pair.
+// By a reply's own `error` field.  A failed scan or batch get has it in its only pair.
 template <class Response>
-std::string ErrorText(const Response& response) {
+absl::Status StatusOfReply(const Response& response) {
+  const auto of_pairs = [](const auto& pairs) {
+    return pairs.empty() ? absl::OkStatus()
+                         : StatusOfStoreError(pairs[0].error(), pairs[0].error().abort());
+  };
   if constexpr (requires { response.error(); }) {
-    return response.error();
+    return StatusOfStoreError(response, response.error());
   } else if constexpr (requires { response.kvs(); }) {
-    return response.kvs().empty() ? "" : response.kvs(0).error().abort();
+    return of_pairs(response.kvs());
   } else {
-    return response.pairs().empty() ? "" : response.pairs(0).error().abort();
+    return of_pairs(response.pairs());
   }
 }
 
@@ -86,14 +90,7 @@ class TypedTask : public RegionTask {
   }
 
   void Finish(absl::Status status) final {
-    if (status.ok()) {
-      if (std::string text = ErrorText(response_); !text.empty()) {
-        // As the stores of this tree say it of a swap.
-        const bool unknown = text.starts_with("outcome unknown");
-        status =
-            unknown ? Aborted("{}", text) : RefusalIn(text).value_or(InvalidArgument("{}", text));
-      }
-    }
+    if (status.ok()) status = StatusOfReply(response_);
     Done(std::move(status));
   }
 

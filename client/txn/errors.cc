@@ -27,10 +27,6 @@ absl::StatusCode CodeOf(TxnError error) {
   }
 }
 
-bool Mentions(std::string_view text, std::string_view word) {
-  return text.find(word) != std::string_view::npos;
-}
-
 absl::Status RolledBack(std::string_view detail) {
   return MakeError(
       TxnError::kRolledBack,
@@ -38,24 +34,29 @@ absl::Status RolledBack(std::string_view detail) {
                   detail));
 }
 
-// Stores name these cases only in text.
-absl::Status StatusOfAbort(const std::string& text) {
-  if (auto refusal = RefusalIn(text)) return *std::move(refusal);
-  if (Mentions(text, "PessimisticLockNotFound") || Mentions(text, "PessimisticLockRolledBack")) {
-    return RolledBack(text);
+absl::Status StatusOfAbort(const kvrpcpb::KeyError& error) {
+  using protocol::Reasons;
+  const std::string& text = error.abort();
+  switch (const protocol::Reason reason = protocol::ReasonOf(error, text)) {
+    case Reasons::LOCK_LOST:
+      return RolledBack(text);
+    case Reasons::BELOW_SAFE_POINT:
+      return MakeError(TxnError::kTooOld, text);
+    case Reasons::REQUEST_TOO_LARGE:
+    case Reasons::RESULT_TOO_LARGE:
+      return MakeError(TxnError::kTooLarge, text);
+    case Reasons::WRONG_API_VERSION:
+    case Reasons::WRONG_KEY_MODE:
+      return InvalidArgument(
+          "{} (transactions need API version 1 without TTL and no keyspace, or API version 2 and a "
+          "keyspace)",
+          text);
+    case Reasons::ENGINE_FAILED:
+      return Internal("{}", text);
+    default:
+      return RefusalFor(reason, text)
+          .value_or(InvalidArgument("the store refused the request: {}", text));
   }
-  if (Mentions(text, "safe point")) return MakeError(TxnError::kTooOld, text);
-  if (Mentions(text, "TooLarge") || Mentions(text, "TooManyKeys")) {
-    return MakeError(TxnError::kTooLarge, text);
-  }
-  if (Mentions(text, "ApiVersionNotMatched") || Mentions(text, "InvalidKeyMode")) {
-    return InvalidArgument(
-        "{} (transactions need API version 1 without TTL and no keyspace, or API version 2 and a "
-        "keyspace)",
-        text);
-  }
-  if (text.starts_with("Engine")) return Internal("{}", text);
-  return InvalidArgument("the store refused the request: {}", text);
 }
 
 }  // namespace
@@ -112,14 +113,18 @@ absl::Status StatusOf(const kvrpcpb::KeyError& error, const KeyCodec& codec) {
                                  shown(error.locked().key())));
   }
   if (error.has_already_exist()) return KeyExists(codec.User(error.already_exist().key()));
-  if (Mentions(error.retryable(), "TxnLockNotFound")) return RolledBack(error.retryable());
-  if (!error.retryable().empty()) return MakeError(TxnError::kWriteConflict, error.retryable());
-  if (!error.abort().empty()) return StatusOfAbort(error.abort());
+  if (const std::string& text = error.retryable(); !text.empty()) {
+    return protocol::ReasonOf(error, text) == protocol::Reasons::LOCK_LOST
+               ? RolledBack(text)
+               : MakeError(TxnError::kWriteConflict, text);
+  }
+  if (!error.abort().empty()) return StatusOfAbort(error);
   return Internal("unexpected error from a store: {}", error.ShortDebugString().substr(0, 500));
 }
 
 bool IsResultTooLarge(const kvrpcpb::KeyError& error) {
-  return error.abort().starts_with("ResultTooLarge");
+  return !error.abort().empty() &&
+         protocol::ReasonOf(error, error.abort()) == protocol::Reasons::RESULT_TOO_LARGE;
 }
 
 absl::Status CheckKey(std::string_view key) {

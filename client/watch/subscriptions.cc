@@ -17,7 +17,7 @@ Backoff SweepBackoff() { return {std::chrono::milliseconds(10), std::chrono::mil
 absl::Status StatusOfFeedError(const cdcpb::Error& error) {
   if (error.has_compatibility()) {
     const std::string& reason = error.compatibility().required_version();
-    if (reason.find("GC safe point") != std::string::npos) {
+    if (protocol::ReasonOf(error, reason) == protocol::Reasons::BELOW_SAFE_POINT) {
       return MakeError(TxnError::kTooOld, reason);
     }
     return FailedPrecondition("a store refuses the watch: {}", reason);
@@ -273,7 +273,7 @@ void Subscriptions::Disconnect(Store* store, const absl::Status& cause) {
     listener_.OnFailure(
         Unimplemented("store {} at {} has no change feed: upgrade it", id, store->address));
   } else if (IsRefusal(cause)) {
-    listener_.OnFailure(RefusalIn(Message(cause)).value_or(cause));
+    listener_.OnFailure(RefusalIn(cause).value_or(cause));
   } else if (absl::IsUnauthenticated(cause)) {
     listener_.OnFailure(FailedPrecondition("{}", last_failure_));
   }

@@ -190,7 +190,7 @@ func TestContinuousBackupOfLargeTransactions(t *testing.T) {
 
 func TestContinuousBackupEndsAtARollback(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"all": "PD has no record", "stores": "lacks its last row"} {
+	for name, want := range map[string]string{"all": "PD has no record", "stores": "lacks its last row", "restarted stores": "there was a recovery"} {
 		t.Run(name, func(t *testing.T) {
 			url := t.TempDir()
 			source, target := single(t, allow(url)+quickFeed), single(t, allow(url))
@@ -201,6 +201,9 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 				volumes = append(volumes, source.PDs...)
 			}
 			rollBack := source.copyVolumes(volumes...)
+			if name == "restarted stores" {
+				source.crash()
+			}
 			source.ctl("txn", "put", "b", "spoiled")
 			source.awaitLog(writer)
 			rollBack()

@@ -19,13 +19,16 @@ import (
 	"e2e/process/minio"
 )
 
-// copyVolumes returns a function that puts the copies back. Both restart the cluster.
+// copyVolumes returns a function that puts the copies back, and restarts the cluster. PD forgets
+// the stores' last heartbeats then, so it notices the rollback only if they have restarted in between.
 func (s *site) copyVolumes(servers ...*cluster.Process) (rollBack func()) {
-	s.Kill()
+	for _, p := range servers {
+		p.Pause()
+		defer p.Resume()
+	}
 	for _, p := range servers {
 		must(s.t, exec.Command("cp", "-a", "--sparse=always", p.DataDir(), p.DataDir()+".copy").Run())
 	}
-	s.crash()
 	return func() {
 		s.Kill()
 		for _, p := range servers {
@@ -49,7 +52,8 @@ func (s *site) timeNow() string {
 
 func TestIncrementAfterVolumeRollback(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"all": "PD has no record", "stores": "add up to", "stores and a range": "incremental"} {
+	for name, want := range map[string]string{"all": "PD has no record", "stores": "add up to",
+		"restarted stores": "recovery", "stores and a range": "incremental"} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			source, target := single(t, allow(dir)), single(t, allow(dir))
@@ -60,6 +64,9 @@ func TestIncrementAfterVolumeRollback(t *testing.T) {
 				volumes = append(volumes, source.PDs...)
 			}
 			rollBack := source.copyVolumes(volumes...)
+			if name == "restarted stores" {
+				source.crash()
+			}
 			source.ctl("txn", "put", "b", "spoiled")
 			require.Equal(t, "incremental", source.backUp(dir, "--incremental").Type)
 			rollBack()

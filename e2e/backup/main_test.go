@@ -96,7 +96,7 @@ func single(t *testing.T, storeConfig string) *site {
 }
 
 func (s *site) command(args ...string) *exec.Cmd {
-	// With a limit, it would wait for the other tests to leave the CPU idle.
+	// With a limit, it would give way to the other tests.
 	if (args[0] == "migrate" || slices.Contains(args, "create") && args[0] != "keyspace") && !slices.Contains(args, "--rate-limit") {
 		args = append(slices.Clone(args), "--rate-limit=0")
 	}

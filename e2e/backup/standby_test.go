@@ -85,7 +85,7 @@ func TestStandbyRunbook(t *testing.T) {
 		cmd.Env = variables
 		return primary.launch(cmd)
 	}
-	primary.followInto(url).kill() // At the default rate, the first backup would wait for an idle CPU.
+	primary.followInto(url).kill()
 	b := openBank(primary)
 	writer, applier := service("Set it up", 0), service("Set it up", 1)
 	standby.awaitStandby(applier, primary.awaitLog(writer))

@@ -158,6 +158,8 @@ func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
 	p := newPair(url, first, single(t, allow(url)))
 	p.writers[first].kill()
 	p.standby.refuses("does not answer", "standby", "switchover", url)
+	p.standby.refuses("at its primary", "backup", "follow", "--stop")
+	first.refuses(`"reason": "NOT_A_STANDBY"`, "-o", "json", "standby", "promote", url)
 	first.ctl("raw", "put", "cache", "1")
 	p.writers[first] = first.followInto(url, "--only=txn")
 	p.standby.refuses("raw keys would be lost", "standby", "switchover", url)
@@ -165,4 +167,17 @@ func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
 	p.catchUp()
 	contains(t, p.standby.pairs(), "a 2")
 	p.standby.refuses("is a standby", "txn", "put", "a", "3")
+}
+
+func TestSwitchoverRefusesRawKeysThatNoBackupCanHave(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	first.ctl("raw", "put", "gone", "1")
+	first.ctl("raw", "delete", "gone")
+	p := newPair(url, first, single(t, allow(url)))
+	first.ctl("raw", "--cf=write", "put", "stray", "1")
+	p.standby.refuses("stray", "standby", "switchover", url)
+	contains(t, first.ctl("backup", "create", url, "--only=raw"), "are left out")
 }

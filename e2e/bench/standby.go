@@ -197,5 +197,22 @@ func standbyCeiling(ctx context.Context, e *env) (Values, error) {
 		v["writer_peak_mb"], v["standby_peak_mb"] = primary.peakMB(), standby.peakMB()
 		return err
 	}
-	return v, withSlowBucket(ctx, e, func(location string) error { return withStandby(ctx, e, location, 16, measure) })
+	return v, withSlowBucket(ctx, e, func(location string) (err error) {
+		if err = withStandby(ctx, e, location, 16, measure); err == nil {
+			v["restore_peak_mb"], err = restorePeakMB(ctx, e, location)
+		}
+		return err
+	})
+}
+
+func restorePeakMB(ctx context.Context, e *env, location string) (peak float64, err error) {
+	target := &replicationSite{env: *e}
+	defer target.close()
+	if err := target.open(ctx, location, 1, "restore"); err != nil {
+		return 0, err
+	}
+	for ctx.Err() == nil && !target.command.Wait(50*time.Millisecond) {
+		peak = max(peak, target.peakMB())
+	}
+	return peak, errors.Join(ctx.Err(), target.command.Exit())
 }

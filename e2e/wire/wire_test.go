@@ -68,6 +68,10 @@ var leftOut = map[protoreflect.FullName]bool{
 // The messages of extensions.proto that add fields, and the messages that they add them to.
 var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"FormatFields":       {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"ServerFields":       {"metapb.Store"},
+	"RollbackFields":     {"metapb.Store", "pdpb.StoreHeartbeatRequest"},
+	"EpochFields":        {"pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"ReasonFields":       {"kvrpcpb.KeyError", "errorpb.Error", "cdcpb.Error", "backup.Error", "import_sstpb.Error", "kvrpcpb.RawPutResponse"},
 	"KeyKindFields":      {"pdpb.StoreHeartbeatRequest", "pdpb.SplitID"},
 	"StandbyFields":      {"pdpb.GetAllKeyspacesGCStatesResponse"},
 	"FenceFields":        {"kvrpcpb.PrepareFlashbackToVersionRequest", "kvrpcpb.FlashbackToVersionRequest", "raft_cmdpb.PrepareFlashbackRequest", "metapb.Region"},

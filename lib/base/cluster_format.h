@@ -43,7 +43,7 @@ inline constexpr char kClusterFormatRecord[] = "raft/cluster_format";
 // which a leader of 0.1.0 would drop it.
 inline constexpr char kFormatHoldMarker[] = "hold-cluster-format";
 
-// Servers announce their format as their `git_hash`, where those of 0.1.0 look for it.
+// The form of protocol/announcement.h that releases up to 0.2.0 know: a server's `git_hash`.
 std::string StoreAnnouncement();
 // 1 for a store that announces none.
 int FormatOfStore(std::string_view git_hash);

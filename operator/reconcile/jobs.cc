@@ -27,10 +27,12 @@ void ReadJobLog(const std::string& log, Job* job) {
     std::string line(piece);
     std::ranges::replace_if(
         line, [](unsigned char c) { return c > '~'; }, '?');  // Valid UTF-8.
-    if (line.starts_with("tikv-ctl: ") || !error.empty()) {
-      error += line;
-    } else if (line == "{" || line == "}" || line.starts_with(' ')) {
+    const bool is_json =
+        line == "{" || line == "}" || line.starts_with(error.empty() ? " " : R"(  "reason")");
+    if (is_json) {
       json += line;
+    } else if (line.starts_with("tikv-ctl: ") || !error.empty()) {
+      error += line;
     } else {
       last = line.substr(0, kMaxMessage);
     }
@@ -154,6 +156,13 @@ void DeleteOldJobs(Pass& pass) {
       pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
     }
   }
+}
+
+std::string Job::Reason() const {
+  if (std::string declared = Text("reason"); !declared.empty()) return declared;
+  // The tikv-ctl of 0.2.0 declares none.
+  if (message.find("the cluster has data") != std::string::npos) return "CLUSTER_HAS_DATA";
+  return message.ends_with("is not a standby") ? "NOT_A_STANDBY" : "";
 }
 
 }  // namespace tikv_operator::reconcile

@@ -16,6 +16,8 @@ struct Job : api::JobStatus {
 
   // A string in `result`, or "".
   std::string Text(const char* member) const { return api::TextAt(result, {member}); }
+  // Why it has failed: a name of replicapb.ReasonFields.Reason, or "".
+  std::string Reason() const;
 };
 
 // The command that a job is to run.

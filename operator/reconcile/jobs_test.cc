@@ -439,7 +439,7 @@ TEST_F(Standby, AnAbortEndsADetachedPromotionWithAWarning) {
   source().promote = source().detach = true;
   Report({seen_.now, 4, true});
   seen_.pd.value().standby.reset();
-  End(1, "tikv-ctl: the cluster is not a standby\n");
+  End(1, "tikv-ctl: in any words\n{\n  \"reason\": \"NOT_A_STANDBY\"\n}\n");
   EXPECT_EQ(status().phase, api::kPromoted);
   EXPECT_THAT(status().message, testing::HasSubstr("may be incomplete"));
 }

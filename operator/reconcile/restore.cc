@@ -64,10 +64,14 @@ void FinishRestore(Pass& pass, const Job& job) {
   pass.Announce({api::RefTo(pass.cluster), true, "VolumesReused", status.message});
 }
 
-void BlockRestore(Pass& pass, const std::string& error) {
+void BlockRestore(Pass& pass, const Job& job, const std::string& error) {
   const std::string kept = KeptClaims(pass);
-  if (kept.empty() || error.find("the cluster has data") == std::string::npos)
-    return pass.Block("RestoreFailed", error);
+  // While the next attempt starts, the error is still that of the last one.
+  const bool has_data = job.message.empty()
+                            ? std::ranges::count(pass.seen.cluster.status.conditions,
+                                                 "VolumesReused", &api::Condition::reason) > 0
+                            : job.Reason() == "CLUSTER_HAS_DATA";
+  if (kept.empty() || !has_data) return pass.Block("RestoreFailed", error);
   pass.Block("VolumesReused",
              fmt::format("nothing was restored, because the kept claims {} have data. To restore, "
                          "create a TikvCluster of another name, or delete this one and those "
@@ -94,7 +98,7 @@ void RestoreData(Pass& pass) {
   status.progress = job.progress;
   // An error stays until the next attempt gets somewhere.
   if (!job.message.empty() || !job.progress.empty()) status.message = job.message;
-  if (!status.message.empty()) BlockRestore(pass, status.message);
+  if (!status.message.empty()) BlockRestore(pass, job, status.message);
   if (job.finished() && pass.now >= job.pod->meta.created + kRestoreRetry)
     pass.job_pods.erase(job.name);
   pass.Step(kRestoreStep, pass.cluster.meta.name,

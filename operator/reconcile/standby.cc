@@ -113,7 +113,7 @@ void PromoteStandby(Pass& pass, const api::StandbySource& source) {
   if (job.phase == api::kComplete) return FinishPromotion(pass, job, job.Text("warning"));
   // `tikv-ctl restore --abort --keep-data` is the last resort after --detach.
   if (status.detached.value_or(false) && HasLeftStandbyMode(pass) &&
-      job.message.ends_with("is not a standby")) {
+      job.Reason() == "NOT_A_STANDBY") {
     return FinishPromotion(
         pass, job,
         "it had ceased to be a standby without a promotion, so its data may be incomplete");

@@ -72,7 +72,7 @@ absl::Status Enforcement::CheckAuthentication(const LockedState& state) const {
   if (!leader_->host().authenticates) return FailedPrecondition("{} on PD", kNeeds);
   for (const meta::Member& member : leader_->host().meta->Members()) {
     const bool started = !member.binary_version.empty();
-    if (!started || MemberAuthenticates(member.git_hash)) continue;
+    if (!started || member.Announced().authenticates()) continue;
     return FailedPrecondition("{} on PD member {}: restart it with them, or remove it", kNeeds,
                               member.name);
   }

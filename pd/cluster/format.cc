@@ -5,18 +5,20 @@
 #include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "protocol/announcement.h"
 
 namespace tikv::pd {
 namespace {
 
 int UnderstoodBy(const meta::Member& member) {
-  return member.binary_version.empty() ? kCurrentFormat : FormatOfMember(member.git_hash);
+  return member.binary_version.empty() ? kCurrentFormat
+                                       : static_cast<int>(member.Announced().format());
 }
 
 }  // namespace
 
 bool FormatView::Held() const {
-  return hold_marker || std::ranges::any_of(members, MemberHoldsFormat, &meta::Member::git_hash);
+  return hold_marker || std::ranges::any_of(members, &meta::Member::HoldsFormat);
 }
 
 int FormatView::Next(const std::set<uint64_t>& failed_stores) const {
@@ -33,7 +35,7 @@ std::vector<std::string> FormatView::Blockers() const {
     blockers.emplace_back("the format is held until `tikv-ctl format release`");
   }
   for (const meta::Member& member : members) {
-    if (MemberHoldsFormat(member.git_hash)) {
+    if (member.HoldsFormat()) {
       blockers.push_back(
           fmt::format("PD member {} has hold-cluster-format in its configuration", member.name));
     }
@@ -52,7 +54,7 @@ std::vector<std::string> FormatView::Blockers() const {
 
 absl::Status CheckStoreFormat(const StoreTable& stores, int cluster_format,
                               const metapb::Store& store) {
-  const int format = FormatOfStore(store.git_hash());
+  const int format = protocol::FormatOf(store);
   // Our stores of format 1 announce nothing, but always name their folder.  Tools may register
   // stores too; those are admitted, and lower only StoreTable::UsableFormat.
   const bool ours = format > 1 || (store.git_hash().empty() && !store.deploy_path().empty());

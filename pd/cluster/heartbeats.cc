@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/env/clock.h"
+#include "pd/cluster/rollbacks.h"
 #include "proto/extension_fields.h"
 
 namespace tikv::pd {
@@ -25,6 +26,7 @@ absl::Status Heartbeats::FromStore(const pdpb::StoreHeartbeatRequest& request,
                                    pdpb::StoreHeartbeatResponse* reply) {
   Clock* clock = parts_.leader.host().clock;
   const MonotonicTime begin = clock->Now();
+  bool has_recovered = false;
   {
     const LockedState state = parts_.leader.Lock();
     const bool was_recovering = state->recovery.halts_scheduling();
@@ -33,9 +35,11 @@ absl::Status Heartbeats::FromStore(const pdpb::StoreHeartbeatRequest& request,
       const StoreInfo* store = state->stores.Find(StoreId(request.stats().store_id()));
       metrics->Of(*store).store_heartbeat->Observe(clock->Now() - begin);
     }
-    if (!was_recovering || state->recovery.halts_scheduling()) return absl::OkStatus();
+    has_recovered = was_recovering && !state->recovery.halts_scheduling();
   }
-  parts_.dispatcher.EndStreams();  // A forced split may have displaced regions from the table.
+  ExchangeEpochs(&parts_.leader, request, reply);
+  // A forced split may have displaced regions from the table.
+  if (has_recovered) parts_.dispatcher.EndStreams();
   return absl::OkStatus();
 }
 
@@ -49,7 +53,7 @@ absl::Status Heartbeats::ApplyStoreReport(const LockedState& state,
   // In dr-auto-sync, most heartbeats only repeat the last statistics.
   const bool repeats = known != nullptr && request.has_dr_autosync_status() &&
                        known->stats.interval().end_timestamp() == stats.interval().end_timestamp();
-  ASSIGN_OR_RETURN(const StoreInfo* store, parts_.stores.OnHeartbeat(state, stats));
+  ASSIGN_OR_RETURN(const StoreInfo* store, parts_.stores.OnHeartbeat(state, request));
   if (!repeats) parts_.regions.NoteLoad(state, stats);
   parts_.dispatcher.OnStoreHeartbeat(state, id);
   parts_.mode.OnStoreHeartbeat(state, request, reply);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pd/cluster/rollbacks.h"
 #include "protocol/pd_recovery.h"
 
 namespace tikv::pd {
@@ -71,7 +72,7 @@ void RecoveryRunner::Start(const RecoveryRequest& request, Callback<absl::Status
     if (request.dry_run) return absl::OkStatus();
     dispatcher_->CancelAll(state, "unsafe recovery");
     for (const uint64_t id : request.failed_stores) stores_->Destroy(state, StoreId(id), ops);
-    std::ranges::move(NewHistoryOps(state), std::back_inserter(*ops));
+    std::ranges::move(NewEpochOps(leader_, state), std::back_inserter(*ops));
     return absl::OkStatus();
   };
   leader_->Change(start, std::move(done));
@@ -123,7 +124,7 @@ void RecoveryRunner::OnStoreHeartbeat(const LockedState& state,
   // region.
   for (const uint64_t id : reply->recovery_plan().tombstones()) regions_->Drop(state, RegionId(id));
   if (recovery_.state() != UnsafeRecovery::State::kFinished || recovery_.request().dry_run) return;
-  leader_->Write(state, NewHistoryOps(state));  // A backup may have begun since the start.
+  leader_->Write(state, NewEpochOps(leader_, state));  // A backup may have begun since the start.
   leader_->Warn({fmt::format("unsafe recovery has finished; {} ranges may have lost writes",
                              recovery_.damaged().size())});
   checkers_->RecheckAll(state);
@@ -141,15 +142,6 @@ absl::Status RecoveryRunner::CheckMayGoOn(const ClusterState& state,
   if (id == 0) return absl::OkStatus();
   return FailedPrecondition(
       "store {} has not registered since PD was rebuilt: start it, or name it as failed", id);
-}
-
-MetaOps RecoveryRunner::NewHistoryOps(const LockedState& state) {
-  MetaOps ops;
-  for (const auto& [key, value] :
-       protocol::NewHistoryRecords(leader_->NowMs(), leader_->random(state)->Next())) {
-    ops.push_back(meta::Op::Put(key, value));
-  }
-  return ops;
 }
 
 absl::Status AskToRegisterAgain(const ClusterState& state, StoreId id) {

@@ -35,7 +35,6 @@ class RecoveryRunner {
  private:
   absl::Status CheckMayStart(const ClusterState& state, const RecoveryRequest& request) const;
   absl::Status CheckMayGoOn(const ClusterState& state, const pdpb::StoreReport& report) const;
-  MetaOps NewHistoryOps(const LockedState& state);
 
   Leadership* const leader_;
   OperatorDispatcher* const dispatcher_;

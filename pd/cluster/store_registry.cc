@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "pd/cluster/rollbacks.h"
 #include "pd/schedule/feasibility.h"
 #include "pd/schedule/filter.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 namespace {
@@ -25,7 +27,14 @@ void StoreRegistry::Put(const metapb::Store& store, Done done) {
     const LockedState state = leader_->Lock();
     status = Register(state, store);
     if (status.ok()) {
-      leader_->Write(state, {StoreOp(*stores_.Find(StoreId(store.id())))}, std::move(done));
+      StoreInfo& known = *stores_.FindMutable(StoreId(store.id()));
+      MetaOps ops;
+      if (NoteLogPosition(ExtensionOf<replicapb::RollbackFields>(store), leader_->NowMs(),
+                          &known.meta) &&
+          RollbackMayLoseCommits(*state, known))
+        ops = NewEpochOps(leader_, state);
+      ops.push_back(StoreOp(known));
+      leader_->Write(state, std::move(ops), std::move(done));
       return format_->Raise(state);
     }
   }
@@ -144,17 +153,20 @@ void StoreRegistry::Load(const LockedState&, StoreTable stores) {
   stores_.ForgetFuture(leader_->NowMs());
 }
 
-absl::StatusOr<const StoreInfo*> StoreRegistry::OnHeartbeat(const LockedState& state,
-                                                            const pdpb::StoreStats& stats) {
+absl::StatusOr<const StoreInfo*> StoreRegistry::OnHeartbeat(
+    const LockedState& state, const pdpb::StoreHeartbeatRequest& request) {
+  const pdpb::StoreStats& stats = request.stats();
   const int64_t now_ms = leader_->NowMs();
   RETURN_IF_ERROR(stores_.Heartbeat(stats, now_ms));
   StoreInfo* store = stores_.FindMutable(StoreId(stats.store_id()));
   CHECK(store != nullptr);
   store->stats.clear_peer_stats();  // Clients that ask for the store have no use for them.
+  NoteLogPosition(ExtensionOf<replicapb::RollbackFields>(request), now_ms, &store->meta);
   // The next leader starts from the saved time, which must not make a living store look down.
   const int64_t save_every_ms =
       std::min(kPersistHeartbeatMs, state->config.schedule().max_store_down_ms / 3);
-  if (now_ms - store->persisted_heartbeat_ms > save_every_ms) {
+  // A store that stops may be about to get another volume.
+  if (now_ms - store->persisted_heartbeat_ms > save_every_ms || stats.is_stopping()) {
     store->persisted_heartbeat_ms = now_ms;
     leader_->Write(state, {StoreOp(*store)});
   }

@@ -50,7 +50,7 @@ class StoreRegistry {
   void Load(const LockedState&, StoreTable stores);
   void PutFirst(const LockedState&, const metapb::Store& store) { stores_.Load(store); }
   absl::StatusOr<const StoreInfo*> OnHeartbeat(const LockedState& state,
-                                               const pdpb::StoreStats& stats);
+                                               const pdpb::StoreHeartbeatRequest& request);
   // Makes it a tombstone at once, whatever it holds.
   void Destroy(const LockedState&, StoreId id, MetaOps* ops);
   // Takes new stores into service, and makes tombstones of those that have been emptied.

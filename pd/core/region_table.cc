@@ -457,11 +457,11 @@ std::vector<KeyRange> HolesBetween(const std::vector<RegionPtr>& regions) {
   std::vector<KeyRange> holes;
   std::string_view next;
   for (const RegionPtr& r : regions) {
-    if (r->start() != next) holes.push_back({next, r->start()});
+    if (r->start() != next) holes.push_back({std::string(next), std::string(r->start())});
     next = r->end();
     if (next.empty()) return holes;
   }
-  holes.push_back({next, ""});
+  holes.push_back({std::string(next), ""});
   return holes;
 }
 

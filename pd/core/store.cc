@@ -5,6 +5,8 @@
 
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "proto/extension_fields.h"
+#include "protocol/announcement.h"
 
 namespace tikv::pd {
 namespace {
@@ -86,7 +88,7 @@ uint64_t StoreInfo::AnnouncedSetting(std::string_view name, uint64_t by_default)
   return by_default;
 }
 
-int StoreInfo::format_version() const { return FormatOfStore(meta.git_hash()); }
+int StoreInfo::format_version() const { return protocol::FormatOf(meta); }
 
 int StoreTable::UsableFormat(int cluster_format, const std::set<uint64_t>& ignored) const {
   int usable = cluster_format;
@@ -266,6 +268,7 @@ absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
   s.meta.set_peer_address(store.peer_address());
   s.meta.set_status_address(store.status_address());
   s.meta.set_git_hash(store.git_hash());
+  ReplaceExtension(&s.meta, ExtensionOf<replicapb::ServerFields>(store));
   s.meta.set_deploy_path(store.deploy_path());
   s.meta.set_start_timestamp(store.start_timestamp());
   *s.meta.mutable_labels() = labelled.labels();

@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "proto/extension_fields.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -21,8 +22,8 @@ constexpr std::chrono::milliseconds kPagePause{2};
 template <class Response>
 bool HasOnlyRawData(const absl::StatusOr<Response>& response) {
   if constexpr (std::is_same_v<Response, kvrpcpb::ScanLockResponse>) {
-    return response.ok() &&
-           response->error().abort().find("ApiVersionNotMatched") != std::string::npos;
+    return response.ok() && protocol::ReasonOf(response->error(), response->error().abort()) ==
+                                protocol::Reasons::WRONG_API_VERSION;
   }
   return false;
 }
@@ -175,8 +176,8 @@ void LockResolver::FinishPage(Duration pause) {
   failures_ = 0;
   if (page_.locks > 0) on_resolved_(page_.locks);
   if (!page_.next_key.empty()) from_ = page_.next_key;
-  const KeyRange scanned{
-      left_.start, page_.next_key.empty() ? page_.route.region->end() : EncodeMemcomparable(from_)};
+  const KeyRange scanned{left_.start, page_.next_key.empty() ? page_.route.region->meta.end_key()
+                                                             : EncodeMemcomparable(from_)};
   if (left_.Skip(left_.Within(scanned))) return After(pause, &LockResolver::Scan);
   ++range_;
   After(pause, &LockResolver::BeginRange);

@@ -15,6 +15,7 @@
 #include "lib/base/callback.h"
 #include "lib/env/clock.h"
 #include "pd/meta/kv.h"
+#include "protocol/announcement.h"
 
 namespace tikv::pd::meta {
 
@@ -31,6 +32,12 @@ struct Member {
   std::string binary_version;
   std::string deploy_path;
   std::string git_hash;
+  std::string announcement;
+
+  replicapb::ServerFields Announced() const {
+    return protocol::DecodeAnnouncement(announcement, git_hash);
+  }
+  bool HoldsFormat() const { return Announced().holds_format(); }
 };
 
 // Told of this member's leadership.  Calls come one at a time on the store's own thread and must

@@ -90,6 +90,8 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   out.client_urls = SplitCommas(config.advertise_client_urls);
   out.peer_urls = SplitCommas(config.advertise_peer_urls);
   out.binary_version = options.reported_version;
+  out.announcement =
+      protocol::EncodeAnnouncement(config.hold_cluster_format, !config.security.member_cn.empty());
   out.git_hash = MemberAnnouncement(config.hold_cluster_format, !config.security.member_cn.empty());
   out.deploy_path = options.deploy_path;
   out.await_recovery = config.await_recovery;

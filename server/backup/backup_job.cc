@@ -229,7 +229,7 @@ std::optional<backup::BackupResponse> BackupJob::Next() {
     const bool has_range = span.upper.empty() || response.start_key() < response.end_key();
     const absl::Status status =
         has_range ? BackUp(header, span, &response) : CheckBetweenKeys(header, span);
-    if (!status.ok()) response.mutable_error()->set_msg(ErrorText(status));
+    if (!status.ok()) SetBackupError(status, response.mutable_error());
     if (has_range || !status.ok()) return response;
   }
   return std::nullopt;

@@ -3,6 +3,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::server {
 
@@ -44,11 +45,26 @@ absl::StatusOr<std::optional<encryption::KeyStream>> FileCipher(const backup::Ci
                                        cipher.cipher_key(), iv);
 }
 
-std::string ErrorText(const absl::Status& status) {
-  std::string_view prefix;
+namespace {
+
+// Returns the error's text.
+std::string DeclareFailure(const absl::Status& status, google::protobuf::Message* error) {
+  const bool temporary = absl::IsUnavailable(status) || absl::IsCancelled(status);
+  protocol::DeclareReason(error,
+                          temporary ? protocol::Reasons::TEMPORARY : protocol::Reasons::OTHER);
+  std::string_view prefix = temporary ? protocol::kTemporaryPrefix : "";
   if (absl::IsPermissionDenied(status)) prefix = "PermissionDenied: ";
-  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) prefix = protocol::kTemporaryPrefix;
   return std::string(prefix).append(Message(status));
+}
+
+}  // namespace
+
+void SetBackupError(const absl::Status& status, backup::Error* error) {
+  error->set_msg(DeclareFailure(status, error));
+}
+
+void SetBackupError(const absl::Status& status, import_sstpb::Error* error) {
+  error->set_message(DeclareFailure(status, error));
 }
 
 void RateLimiter::SetRate(uint64_t bytes_per_second) {

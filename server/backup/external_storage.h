@@ -12,6 +12,7 @@
 #include "lib/encryption/crypto.h"
 #include "lib/env/pacer.h"
 #include "lib/objstore/connector.h"
+#include "proto/import_sstpb_service.pb.h"
 
 namespace tikv::server {
 
@@ -43,8 +44,9 @@ class AllowedStorage final : public ExternalStorage {
 absl::StatusOr<std::optional<encryption::KeyStream>> FileCipher(const backup::CipherInfo& cipher,
                                                                 std::string_view iv);
 
-// The error as clients want it: they tell from its words whether to try again.
-std::string ErrorText(const absl::Status& status);
+// Declares whether a retry may help.  BR tells that from the words.
+void SetBackupError(const absl::Status& status, backup::Error* error);
+void SetBackupError(const absl::Status& status, import_sstpb::Error* error);
 
 // A rate in bytes that several threads share.  Thread-safe.
 class RateLimiter {

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "protocol/reason.h"
+
 namespace tikv::server::cdc {
 
 cdcpb::Error NotLeader(RegionId region) {
@@ -41,9 +43,11 @@ cdcpb::Error Refused(std::string reason) {
 }
 
 cdcpb::Error BelowSafePoint(uint64_t ts, uint64_t safe_point) {
-  return Refused(fmt::format(
+  cdcpb::Error error = Refused(fmt::format(
       "timestamp {} is below the GC safe point {}: changes after it may have been collected", ts,
       safe_point));
+  protocol::DeclareReason(&error, protocol::Reasons::BELOW_SAFE_POINT);
+  return error;
 }
 
 }  // namespace tikv::server::cdc

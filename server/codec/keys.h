@@ -10,9 +10,11 @@
 //   01 04                          number of the last change that must never be lost (BE8)
 //   01 05                          highest cluster format that PD has told this store (decimal)
 //   01 06                          vote delay that a restart must keep, in milliseconds (BE8)
+//   01 07                          number of starts (BE8)
 //   01 08                          copy of PD's access table (replicapb.AccessTable)
 //   01 09                          GC safe points: unified, then pairs of keyspace and point (BE8)
 //   01 0a                          keyspaces that are closed (replicapb.Restrictions)
+//   01 0b                          history epoch (replicapb.EpochFields)
 // Raft entries and hard states are not here but in lib/raftlog.
 #pragma once
 
@@ -48,6 +50,7 @@ inline constexpr std::string_view kStartCountKey{"\x01\x07", 2};
 inline constexpr std::string_view kAccessTableKey{"\x01\x08", 2};
 inline constexpr std::string_view kSafePointsKey{"\x01\x09", 2};
 inline constexpr std::string_view kClosedKeyspacesKey{"\x01\x0a", 2};
+inline constexpr std::string_view kEpochKey{"\x01\x0b", 2};
 std::string ApplyStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);
 // [first, last) holds all RegionStateKeys.

@@ -7,6 +7,7 @@
 
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "protocol/announcement.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server {
@@ -50,7 +51,7 @@ absl::Status FormatTracker::OnReply(int format) {
 
 void FormatTracker::OnPeer(const metapb::Store& store) {
   if (next_poll_ == TimerId::kNone || store.state() == metapb::Tombstone) return;
-  oldest_peer_ = std::min(oldest_peer_, FormatOfStore(store.git_hash()));
+  oldest_peer_ = std::min(oldest_peer_, protocol::FormatOf(store));
   SetUsable(std::min(usable(), oldest_peer_));
 }
 
@@ -68,7 +69,7 @@ void FormatTracker::OnStores(const Stores& stores) {
   int format = oldest_peer_;
   for (const metapb::Store& store : *stores) {
     if (store.state() == metapb::Tombstone) continue;
-    format = std::min(format, FormatOfStore(store.git_hash()));
+    format = std::min(format, protocol::FormatOf(store));
   }
   SetUsable(format);
 }

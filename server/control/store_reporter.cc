@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"
 #include "protocol/pd_recovery.h"
+#include "server/control/rollback_check.h"
 #include "server/disk/disk_monitor.h"
 
 namespace tikv::server {
@@ -76,7 +77,9 @@ TimerId StoreReporter::Later(Duration delay, void (StoreReporter::*step)()) {
 }
 
 void StoreReporter::Register() {
-  deps_.pd->PutStore(store_, [this](const absl::StatusOr<int>& format) {
+  metapb::Store store = store_;
+  Extend(&store, RollbackFieldsOf(*deps_.raft_log));
+  deps_.pd->PutStore(std::move(store), [this](const absl::StatusOr<int>& format) {
     const absl::Status& status = format.status();
     if (IsServerTooOld(status)) return deps_.on_too_old(status);
     if (format.ok() && !FollowFormat(*format)) return;
@@ -124,6 +127,8 @@ void StoreReporter::Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions) 
     stats_due_ = deps_.clock->Now() + interval_.load();
   }
   *heartbeat.mutable_stats() = stats_;
+  Extend(&heartbeat, RollbackFieldsOf(*deps_.raft_log));
+  epoch_.AddTo(&heartbeat);
   AddKeyKinds(&heartbeat, key_kinds_.all());
   const uint64_t page = recovery_.AddReport(&heartbeat);
   deps_.pd->StoreHeartbeat(std::move(heartbeat),
@@ -147,6 +152,8 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
   if (reply.ok()) {
     if (!FollowFormat(ClusterFormatIn(*reply))) return;
     FollowReplicationMode(reply->replication_status(), sent);
+    if (const absl::Status saved = epoch_.Follow(*reply); !saved.ok())
+      LOG_WARN(deps_.log, "cannot record the history epoch", {"error", saved});
     // Only a leader sees them written, and range deletions must spare them on every store.
     if ((KeyKindsIn(*reply) & protocol::kLookalikeKeys) != 0)
       key_kinds_.Note(protocol::kLookalikeKeys);

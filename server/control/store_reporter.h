@@ -15,6 +15,7 @@
 #include "server/control/format_tracker.h"
 #include "server/control/recovery_agent.h"
 #include "server/control/replication_mode.h"
+#include "server/control/saved_epoch.h"
 #include "server/pdclient/pd_client.h"
 #include "server/port/seen_key_kinds.h"
 #include "server/raftstore/store/raft_store.h"
@@ -102,6 +103,7 @@ class StoreReporter {
   FormatTracker format_{deps_.engine, deps_.strand,
                         std::bind_front(&PdClient::GetAllStores, deps_.pd),
                         std::bind_front(&StoreReporter::EnableFeatures, this)};
+  SavedEpoch epoch_{deps_.engine};
   SeenKeyKinds key_kinds_{[this] { ReportNow(); }};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> leaving_{false};

@@ -18,7 +18,7 @@ constexpr size_t kMaxReplyBytes = size_t{1} << 30;
 // Gets a task its snapshot.  Storage first waits for the commits that the read has to see.
 class SnapshotCommand final : public server::Command {
  public:
-  SnapshotCommand(std::unique_ptr<RegionTask> task, RequestBounds range,
+  SnapshotCommand(std::unique_ptr<RegionTask> task, server::RequestBounds range,
                   Callback<std::unique_ptr<RegionTask>> suspend)
       : task_(std::move(task)),
         plan_{.range = range,
@@ -131,7 +131,7 @@ void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader
   };
   // The reply to a batched task has no field that says where a page ends.
   if (&ranges == &call->request.ranges()) spec.options.page_rows = call->request.paging_size();
-  RequestBounds covered;
+  server::RequestBounds covered;
   for (const coprocessor::KeyRange& range : ranges) {
     const std::string_view start = range.start();
     const std::string_view end = range.end();

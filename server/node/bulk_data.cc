@@ -6,6 +6,7 @@
 #include "lib/base/status.h"
 #include "lib/env/posix/environment.h"
 #include "lib/env/posix/threads.h"
+#include "server/backup/idle_cpu.h"
 #include "server/backup/range_change_items.h"
 #include "server/raftstore/router/region_map.h"
 #include "server/service/backup_service.h"
@@ -96,6 +97,7 @@ void BulkData::RegisterBackup(rpc::Server* server) {
                .idle_pool = &threads_.idle_backups,
                .download_pool = &threads_.downloads,
                .backup_threads = [this] { return BackupThreads(*process_.live_config.Get()); },
+               .has_idle_cpu = [this] { return GetsCpuTime(&process_.clock); },
                .stopping = [this] { return process_.stopping.load(); },
                .metrics = &process_.metrics,
                .log = process_.log});

@@ -12,9 +12,11 @@
 #include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "protocol/announcement.h"
 #include "server/control/log_owner.h"
 #include "server/control/recovery_info.h"
 #include "server/control/region_metrics.h"
+#include "server/control/rollback_check.h"
 
 namespace tikv::server {
 
@@ -58,13 +60,12 @@ absl::Status Replication::Identify() {
                      LoadOrCreateIdentity(engines.kv.get(), &*pd, process.config.api(),
                                           process.config.storage.data_dir, std::move(done));
                    }));
-  RETURN_IF_ERROR(ClaimLog(identity, engines.kv.get(), engines.raft_log.get()));
   store.set_id(identity.store.value);
   store.set_address(process.config.server.advertise_addr);
   store.set_peer_address(process.config.server.advertise_peer_addr);
   store.set_status_address(process.config.server.advertise_status_addr);
   store.set_version(std::string(ReportedVersion()));
-  store.set_git_hash(StoreAnnouncement());
+  protocol::AnnounceFormat(&store);
   store.set_start_timestamp(process.clock.Wall().seconds());
   store.set_deploy_path(process.config.storage.data_dir);
   for (const auto& [key, value] : process.config.server.labels) {
@@ -72,6 +73,16 @@ absl::Status Replication::Identify() {
     label->set_key(key);
     label->set_value(value);
   }
+  ASSIGN_OR_RETURN(const bool rolled_back, Await<absl::StatusOr<bool>>([this](auto done) {
+                     CheckForRollback(&*pd, engines.raft_log.get(), store, std::move(done));
+                   }));
+  if (rolled_back) {
+    LOG_WARN(process.log,
+             "this store starts from an older copy of its data: until a replica has caught up, its "
+             "region can elect a leader only without it or with all replicas",
+             {"data-dir", process.config.storage.data_dir});
+  }
+  RETURN_IF_ERROR(ClaimLog(identity, engines.kv.get(), engines.raft_log.get()));
   const absl::Status begun = Await<absl::Status>(
       [this](auto done) { BootstrapCluster(engines.kv.get(), &*pd, store, std::move(done)); });
   return IsServerTooOld(begun) ? begun : Annotate(begun, "cluster bootstrap failed");

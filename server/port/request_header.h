@@ -1,6 +1,8 @@
 // What every request to a region carries: the decoded kvrpcpb.Context.
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -58,7 +60,7 @@ struct RequestTrace {
   bool may_read_inline = true;  // False: the thread that brought it has others waiting.
   // If set, a prewrite is aborted with this text, unless an earlier attempt has done all its work
   // and so may have committed.
-  std::string_view refusal_unless_repeated;
+  const absl::Status* refusal_unless_repeated = nullptr;
   std::string_view tenant;  // That has sent it, if access control restricts it.
   CpuMeter cpu;             // Only of a tenant's request.
   WriteStages write;

@@ -1,7 +1,5 @@
 #include "server/service/backup_service.h"
 
-#include <sched.h>
-
 #include <atomic>
 
 #include "lib/base/boundaries.h"
@@ -9,6 +7,7 @@
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "protocol/backup.h"
+#include "server/backup/idle_cpu.h"
 #include "server/codec/timestamp.h"
 #include "server/service/bulk_metrics.h"
 
@@ -27,6 +26,16 @@ struct BackupServiceState : BackupServiceDependencies {
     return [this, call] { return call.cancelled() || stopping(); };
   }
 
+  // On the idle pool.
+  void CheckIdleCpu() {
+    if (jobs.clock->Now() < next_idle_check.load()) return;
+    if (!has_idle_cpu()) compete_until = jobs.clock->Now() + std::chrono::seconds(30);
+    next_idle_check = jobs.clock->Now() + std::chrono::seconds(1);
+  }
+  bool MustCompete() const { return jobs.clock->Now() < compete_until.load(); }
+
+  std::atomic<MonotonicTime> next_idle_check;
+  std::atomic<MonotonicTime> compete_until;
   std::atomic<int> streams{0};
   const BackupMetrics backup_metrics{metrics};
   const ImportMetrics import_metrics{metrics};
@@ -53,16 +62,21 @@ class BackupStream {
   }
 
   static void Continue(const std::shared_ptr<BackupStream>& self) {
-    (self->gives_way_ ? self->state_->idle_pool : self->state_->backup_pool)->Post([self] {
-      if (self->Step()) Continue(self);
+    const bool idle = self->gives_way_ && !self->state_->MustCompete();
+    (idle ? self->state_->idle_pool : self->state_->backup_pool)->Post([self, idle] {
+      if (idle ? self->StepIfIdle() : self->Step()) Continue(self);
     });
   }
 
  private:
+  // Requests go first, unless the backup would then never end.
+  bool StepIfIdle() {
+    UseIdleCpuOnly();
+    state_->CheckIdleCpu();
+    return state_->MustCompete() || Step();
+  }
+
   bool Step() {
-    // Requests go first.  Unlike a nice value, this gives way without finishing its time slice.
-    const sched_param no_priority{};
-    if (gives_way_) sched_setscheduler(0, SCHED_IDLE, &no_priority);
     if (out_.pending_bytes() > kMaxUnreadBytes)
       return SleepUnless(state_->CancelCheckOf(out_.context()), kCancelCheckInterval).ok();
     const MonotonicTime begin = state_->jobs.clock->Now();
@@ -98,7 +112,7 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
       refusal.mutable_error()->mutable_cluster_id_error()->set_current(state_->cluster.value);
       refusal.mutable_error()->mutable_cluster_id_error()->set_request(request.cluster_id());
     } else if (const absl::Status s = Start(request); !s.ok()) {
-      refusal.mutable_error()->set_msg(ErrorText(s));
+      SetBackupError(s, refusal.mutable_error());
     } else {
       return;
     }
@@ -172,7 +186,7 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
                                          state->jobs.clock->Now() - begin);
     } else {
       state->import_metrics.OnError("download", absl::StatusCodeToString(staged.status().code()));
-      response.mutable_error()->set_message(ErrorText(staged.status()));
+      SetBackupError(staged.status(), response.mutable_error());
     }
     reply->Reply(response);
   });

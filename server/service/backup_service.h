@@ -25,6 +25,8 @@ struct BackupServiceDependencies {
   TaskRunner* idle_pool = nullptr;
   TaskRunner* download_pool = nullptr;
   std::function<size_t()> backup_threads;
+  // Called on the idle pool.  After a false, backups use the other one for a while.
+  std::function<bool()> has_idle_cpu = [] { return true; };
   CancelCheck stopping;
   metrics::Registry* metrics = nullptr;
   log::Logger log;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/service/tenant_calls.h"
+#include "server/storage/mvcc/key_error.h"
 
 namespace tikv::server {
 namespace {
@@ -14,12 +15,13 @@ template <class Response>
 void SetError(StorageError error, Response* response) {
   if (error.is_region()) return response->set_allocated_region_error(error.region().Release());
   response->set_error(error.text());
+  protocol::DeclareReason(response, protocol::ReasonNamed(error.name()));
 }
 
 // These have no text field, so an error goes into the only pair.
 void SetError(StorageError error, RawPairsResponse* response) {
   if (error.is_region()) return response->set_allocated_region_error(error.region().Release());
-  response->errors.add_kvs()->mutable_error()->set_abort(error.AbortText());
+  *response->errors.add_kvs()->mutable_error() = Abort(error.name(), error.text());
 }
 
 template <class Response>
@@ -55,7 +57,8 @@ Callback<RawPairsResult> AnswerPairs(Callback<RawPairsResponse> done) {
   return [done = std::move(done)](RawPairsResult result) mutable {
     RawPairsResponse response;
     if (result.error.is_failed_read())
-      response.set_allocated_region_error(FatalRegionError(result.error.AbortText()).Release());
+      response.set_allocated_region_error(
+          FatalRegionError(Abort(result.error.name(), result.error.text())).Release());
     if (result.error) {
       SetError(std::move(result.error), &response);
     } else {

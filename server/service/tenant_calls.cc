@@ -20,7 +20,7 @@ TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* 
   call->refusal = verdict.refusal;
   call->scan_only = verdict.only;
   if (scope->may_commit && !call->refusal.ok() && !absl::IsPermissionDenied(call->refusal)) {
-    call->stages.refusal_unless_repeated = Message(call->refusal);
+    call->stages.refusal_unless_repeated = &call->refusal;
     verdict = {};
   }
   if (verdict.allowed() && gate->throttle() != nullptr) {
@@ -40,9 +40,10 @@ TenantVerdict OverRate(CallTrace* call) {
   return {.stale = RegionError::ServerIsBusy(kReason)};
 }
 
-RegionError FatalRegionError(std::string_view message) {
+RegionError FatalRegionError(const KeyError& cause) {
   auto error = std::make_unique<errorpb::Error>();
-  error->set_message(std::string(message));
+  error->set_message(cause.abort());
+  protocol::DeclareReason(error.get(), protocol::ReasonOf(cause, cause.abort()));
   error->mutable_raft_entry_too_large();
   return RegionError(std::move(error));
 }

@@ -23,7 +23,7 @@ void OpenGate(const TenantDependencies* deps, const rpc::CallContext& call,
 TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* call);
 TenantVerdict OverRate(CallTrace* call);
 // The one region error that clients pass to their caller at once.
-RegionError FatalRegionError(std::string_view message);
+RegionError FatalRegionError(const KeyError& cause);
 
 // The request without the options that could roll back a key of a committed transaction, or a lock
 // that has not expired.  For callers with a read-only grant.
@@ -46,12 +46,11 @@ template <class Response, class Request>
   if (verdict.stale) {
     response.set_allocated_region_error(verdict.stale.Release());
   } else if (!verdict.refusal.ok()) {
-    KeyError error;
-    error.set_abort(std::string(verdict.refusal.message()));
+    KeyError error = ErrorOfRefusal(verdict.refusal);
     // client-go reads no other error of these.  It would take the secondaries for rolled back.
     if constexpr (kIsOneOf<Response, RawPairsResponse, kvrpcpb::RawChecksumResponse,
                            kvrpcpb::CheckSecondaryLocksResponse>) {
-      response.set_allocated_region_error(FatalRegionError(error.abort()).Release());
+      response.set_allocated_region_error(FatalRegionError(error).Release());
     } else {
       SetKeyError(std::move(error), &response);
     }

@@ -88,9 +88,9 @@ void FinishUnary(const CallTrace& call, Response response, rpc::Responder<Respon
   if (IsUndetermined(response)) return responder->Fail(UndeterminedStatus());
   const absl::Status failure = UnaryFailure(call, response);
   if (!failure.ok() && !IsJavaClient(*responder)) return responder->Fail(failure);
-  const bool refused = !call.refusal.ok() && call.stages.refusal_unless_repeated.empty();
+  const bool refused = !call.refusal.ok() && call.stages.refusal_unless_repeated == nullptr;
   if (refused && !response.has_region_error() && IsJavaClient(*responder)) {
-    response.set_allocated_region_error(FatalRegionError(Message(call.refusal)).Release());
+    response.set_allocated_region_error(FatalRegionError(ErrorOfRefusal(call.refusal)).Release());
   }
   ReplyUnary(call.method, std::move(response), responder);
 }

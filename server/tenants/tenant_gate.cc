@@ -9,6 +9,7 @@
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
 #include "protocol/keyspace.h"
+#include "protocol/reason.h"
 
 namespace tikv::server {
 namespace {
@@ -170,7 +171,8 @@ absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_vi
   if (scope.when_closed == WhenClosed::kServe || (for_admins && !caller_.enforced())) {
     return absl::OkStatus();
   }
-  return FailedPrecondition("keyspace {} is not enabled", id);
+  return protocol::WithReason(protocol::Reasons::KEYSPACE_CLOSED,
+                              FailedPrecondition("keyspace {} is not enabled", id));
 }
 
 absl::Status TenantGate::CheckQuota(const RequestScope& scope) const {
@@ -184,9 +186,11 @@ absl::Status TenantGate::CheckQuota(const RequestScope& scope) const {
   }
   tenant_.throttle->CountRefusalForQuota();
   deps_.authorizer->audit().Refusal(caller_, scope.action, "storage quota exceeded");
-  return ResourceExhausted(
-      "storage quota exceeded: tenant \"{}\" may store {}; delete data, or have the quota raised",
-      caller_.name, HumanBytes(caller_.rights->grant().quota_bytes()));
+  return protocol::WithReason(
+      protocol::Reasons::QUOTA_EXCEEDED,
+      ResourceExhausted("storage quota exceeded: tenant \"{}\" may store {}; delete data, or have "
+                        "the quota raised",
+                        caller_.name, HumanBytes(caller_.rights->grant().quota_bytes())));
 }
 
 TenantVerdict TenantGate::CheckSplit(const RequestScope& scope) const {

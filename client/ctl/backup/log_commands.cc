@@ -47,6 +47,9 @@ std::string PositionText(const nlohmann::json& position) {
 
 absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCommand& command) {
   if (command.stop) {
+    if (ReadPosition(common, "standby", "").ok())
+      return FailedPrecondition(
+          "this cluster is a standby; end the continuous backup at its primary");
     http::Client http(common.Http());
     const PdApi pd{&http, common.Urls(), common.timeout()};
     return pd.Change("DELETE", "/pd/api/v1/backup/log", nullptr, common.json());

@@ -11,6 +11,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -73,8 +74,10 @@ absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
                                                  const std::string& request, bool json,
                                                  Workspace* work) {
   if (!WasRequested(state, command, request))
-    return FailedPrecondition(
-        "the cluster has data from another restore, the {}; use a new cluster", state.job);
+    return protocol::WithReason(
+        protocol::Reasons::CLUSTER_HAS_DATA,
+        FailedPrecondition("the cluster has data from another restore, the {}; use a new cluster",
+                           state.job));
   Json out = RestoredJson(state);
   out["already_restored"] = true;
   if (!state.warnings.empty()) work->progress.Warn(state.warnings);

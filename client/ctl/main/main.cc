@@ -16,6 +16,7 @@
 #include "lib/base/build_info.h"
 #include "lib/base/status.h"
 #include "lib/tls/source.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -321,6 +322,11 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : kUsageExit;
   }
   if (result.ok()) return 0;
+  if (const auto reason = protocol::DeclaredReason(result);
+      common.json() && reason != protocol::Reasons::UNDECLARED) {
+    fmt::print("{{\n  \"reason\": \"{}\"\n}}\n", protocol::Reasons::Reason_Name(reason));
+    std::fflush(stdout);
+  }
   if (!Message(result).empty()) {
     fmt::print(stderr, "tikv-ctl: {}{}\n", Message(result), TlsHint(common, result));
   }

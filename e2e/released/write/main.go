@@ -100,6 +100,7 @@ func (w *writer) writeSample(bin, archive string) error {
 	w.PD.Running = map[string]json.RawMessage{}
 	defer w.disconnect()
 	for n, step := range []func(context.Context) error{
+		w.rollBackStores,
 		w.configurePD,
 		w.setPlacementRule,
 		w.holdFormat,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -200,6 +201,25 @@ func (w *writer) killStores(context.Context) error {
 	}
 	if cut == 0 {
 		return errors.New("the last layer did not reach a write-ahead log")
+	}
+	return nil
+}
+
+// rollBackStores leaves the records of a rollback and of a history epoch.
+func (w *writer) rollBackStores(ctx context.Context) error {
+	if w.format < 9 {
+		return nil
+	}
+	for _, script := range []string{`cp -a "$0" "$0.copy"`, `rm -r "$0" && mv "$0.copy" "$0"`} {
+		for _, p := range w.c.Stores[:2] {
+			p.Kill()
+			if err := exec.CommandContext(ctx, "sh", "-c", script, p.DataDir()).Run(); err != nil {
+				return err
+			}
+		}
+		if err := w.c.StartStopped(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -14,11 +14,13 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
+#include "protocol/announcement.h"
 #include "server/backup/range_change_items.h"
 #include "server/control/identity.h"
 #include "server/control/lock_free_regions.h"
 #include "server/control/lock_patrol_service.h"
 #include "server/control/recovery_info.h"
+#include "server/control/rollback_check.h"
 #include "server/control/store_reporter.h"
 #include "server/importer/importer.h"
 #include "server/metrics/service_metrics.h"
@@ -236,11 +238,15 @@ void StoreNode::Process::Begin(const server::StoreIdentity& identity) {
     label->set_key("zone");
     label->set_value(node->options_.zone);
   }
-  store.set_git_hash(StoreAnnouncement());
+  protocol::AnnounceFormat(&store);
   store.set_start_timestamp(machine.clock()->Wall().seconds());
   store.set_deploy_path(kFolder);
-  server::BootstrapCluster(engine.get(), &*pd, store, [this](const absl::Status& begun) {
-    Then(begun, [this] { return Serve(); });
+  server::CheckForRollback(&*pd, raft_log.get(), store, [this](const absl::StatusOr<bool>& found) {
+    if (!found.ok()) return node->End(found.status());
+    CHECK(!*found) << "a crash was taken for a rollback";
+    server::BootstrapCluster(engine.get(), &*pd, store, [this](const absl::Status& begun) {
+      Then(begun, [this] { return Serve(); });
+    });
   });
 }
 

@@ -21,6 +21,7 @@ struct StoreOptions {
   std::vector<std::string> peer_urls;
   std::string binary_version;
   std::string git_hash;
+  std::string announcement;
   std::string deploy_path;
 
   ReplicaOptions replica;  // Ids are filled in from the storage.

@@ -10,6 +10,7 @@ constexpr Duration kTimer = std::chrono::seconds(1);
 constexpr std::string_view kPriority = "leader_priority";
 constexpr std::string_view kBinaryVersion = "binary_version";
 constexpr std::string_view kGitHash = "git_hash";
+constexpr std::string_view kAnnouncement = "announcement";
 constexpr std::string_view kDeployPath = "deploy_path";
 
 bool SameUrls(const google::protobuf::RepeatedPtrField<std::string>& a,
@@ -24,6 +25,8 @@ void SetAttribute(std::string_view name, const std::string& value, Member* membe
     member->binary_version = value;
   } else if (name == kGitHash) {
     member->git_hash = value;
+  } else if (name == kAnnouncement) {
+    member->announcement = value;
   } else if (name == kDeployPath) {
     member->deploy_path = value;
   }
@@ -37,6 +40,7 @@ std::string MemberRoot(uint64_t cluster_id, MemberId id) {
 void SetBuild(const StoreOptions& options, Member* self) {
   self->binary_version = options.binary_version;
   self->git_hash = options.git_hash;
+  self->announcement = options.announcement;
   self->deploy_path = options.deploy_path;
 }
 
@@ -176,6 +180,7 @@ void ReplicatedStore::PutAttributes() {
   Txn txn;
   txn.then.push_back(Op::Put(root + std::string(kBinaryVersion), options_.binary_version));
   txn.then.push_back(Op::Put(root + std::string(kGitHash), options_.git_hash));
+  txn.then.push_back(Op::Put(root + std::string(kAnnouncement), options_.announcement));
   txn.then.push_back(Op::Put(root + std::string(kDeployPath), options_.deploy_path));
   Commit(std::move(txn), [this](absl::StatusOr<TxnResult> result) {
     if (!result.ok()) attributes_put_ = false;

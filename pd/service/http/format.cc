@@ -26,7 +26,7 @@ void HoldFormat(Api& api, const CallPtr& call) {
 
 void ReleaseFormat(Api& api, const CallPtr& call) {
   for (const meta::Member& member : api.meta().Members()) {
-    if (!MemberHoldsFormat(member.git_hash)) continue;
+    if (!member.HoldsFormat()) continue;
     return call->Message(fmt::format("PD member {} has hold-cluster-format in its configuration: "
                                      "remove the key and restart it",
                                      member.name),

@@ -77,11 +77,21 @@ kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key) {
 KeyError Abort(std::string_view name, std::string_view text) {
   KeyError error;
   error.set_abort(fmt::format("{}: {}", name, text));
+  protocol::DeclareReason(&error, protocol::ReasonNamed(name));
   return error;
 }
 
 KeyError Abort(std::string_view name, const TxnKey& key, uint64_t start_ts) {
   return Abort(name, Where(key, start_ts));
+}
+
+KeyError ErrorOfRefusal(const absl::Status& refusal) {
+  KeyError error;
+  error.set_abort(std::string(refusal.message()));
+  protocol::DeclareReason(&error, absl::IsPermissionDenied(refusal)
+                                      ? protocol::Reasons::PERMISSION_DENIED
+                                      : protocol::DeclaredReason(refusal));
+  return error;
 }
 
 KeyError KeyIsLocked(const TxnKey& key, const LockRecord& lock) {
@@ -155,6 +165,7 @@ KeyError TxnNotFound(const TxnKey& primary, uint64_t start_ts) {
 KeyError TxnLockNotFound(const TxnKey& key, uint64_t start_ts) {
   KeyError error;
   error.set_retryable("TxnLockNotFound: " + Where(key, start_ts));
+  protocol::DeclareReason(&error, protocol::Reasons::LOCK_LOST);
   error.mutable_txn_lock_not_found()->set_key(key.plain);
   return error;
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "proto/kvrpcpb.pb.h"
+#include "protocol/reason.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace tikv::server {
@@ -25,6 +26,8 @@ kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key);
 // Ends the transaction.  Clients look for the original's `name` of the case in the text.
 KeyError Abort(std::string_view name, std::string_view text);
 KeyError Abort(std::string_view name, const TxnKey& key, uint64_t start_ts);
+// For a refusal because of rights, a quota or the state of a keyspace.
+KeyError ErrorOfRefusal(const absl::Status& refusal);
 // Names only the oldest holders of a crowded shared lock; a retry meets the rest.
 KeyError KeyIsLocked(const TxnKey& key, const LockRecord& lock);
 // `other` came between the transaction of `start_ts` and the key.
@@ -52,6 +55,7 @@ void SetKeyError(KeyError error, Response* response) {
     *response->mutable_error() = std::move(error);
   } else if constexpr (requires { response->error(); }) {
     response->set_error(error.abort());
+    protocol::DeclareReason(response, protocol::ReasonOf(error, error.abort()));
   } else if constexpr (requires { response->other_error(); }) {
     response->set_other_error(error.abort());
   }

@@ -208,9 +208,9 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   outcome.error = reader.TakeFailure();
   outcome.changes.command.expected_term = view.term();
   outcome.needs_newer_ts = scope.needs_newer_ts;
-  if (header_.trace != nullptr && !header_.trace->refusal_unless_repeated.empty() &&
+  if (header_.trace != nullptr && header_.trace->refusal_unless_repeated != nullptr &&
       !outcome.refusal && !outcome.changes.command.empty()) {
-    outcome.refusal.emplace().set_abort(std::string(header_.trace->refusal_unless_repeated));
+    outcome.refusal = ErrorOfRefusal(*header_.trace->refusal_unless_repeated);
   }
   if (plan_.history_ts != 0) CheckSafePoint(span, &outcome);
   if (view.basis() == ViewBasis::kUnconfirmed) {
