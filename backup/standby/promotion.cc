@@ -102,9 +102,14 @@ class Promoter {
     const uint64_t current = succession.promotions.size();
     if (current == 0) return current;
     const Promotion& last = succession.promotions.back();
-    if (last.successor == cluster_.id()) return current - 1;
     ASSIGN_OR_RETURN(const LogIndex index,
                      catalog_.LoadLog(state().source, std::max(last.ts, standby().position)));
+    if (last.successor == cluster_.id()) {
+      if (!index.HasGeneration(current)) return current - 1;
+      return FailedPrecondition(
+          "the bucket has a log that this cluster wrote after its promotion, so its data is an "
+          "older copy: promote another standby, or restore into a new cluster");
+    }
     if (index.HasGeneration(current) ||
         (state().generation == current && standby().position > last.ts))
       return current;
@@ -156,6 +161,7 @@ class Promoter {
                                   needs_increment};
     progress_.Note("asking the primary to hand over");
     const MonotonicTime begin = clock_.Now();
+    std::string pending;
     for (MonotonicTime quiet_since = begin; quiet_since - begin < kPatience;
          cluster_.threads().Sleep(kHandshakePoll)) {
       const MonotonicTime now = clock_.Now();
@@ -163,18 +169,34 @@ class Promoter {
       RETURN_IF_ERROR(run_.claim().Check());
       ASSIGN_OR_RETURN(const bool acknowledged, handshake.IsAcknowledged(request.id));
       if (acknowledged) return true;
-      ASSIGN_OR_RETURN(const auto last, handshake.LastRequest());
       // With an older format, it could not take the raw keys, so it only watches the log.
-      const bool is_posted = !cluster_.can_hand_over() || (last && last->id == request.id);
-      if (!is_posted) RETURN_IF_ERROR(handshake.Request(request));
+      ASSIGN_OR_RETURN(const bool is_new,
+                       cluster_.can_hand_over() ? KeepAsking(request, &pending) : false);
       RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
-      if (!is_posted || standby().position != position) quiet_since = clock_.Now();
+      if (is_new || standby().position != position) quiet_since = clock_.Now();
       if (now - quiet_since > kSilence) return false;
     }
     if (!cluster_.can_hand_over()) return FormatTooOld();
     return FailedPrecondition(
         "the primary's log grows, but its writer does not answer: upgrade the tikv-ctl that runs "
         "`backup follow`, or promote with --accept-loss");
+  }
+
+  // The bucket has room for one request.  That of a rival tests the primary as well as this run's,
+  // so it stays while it is unanswered.  True if the request in `pending` is new.
+  absl::StatusOr<bool> KeepAsking(const HandoverRequest& own, std::string* pending) {
+    Handshake handshake = OwnHandshake();
+    ASSIGN_OR_RETURN(const auto last, handshake.LastRequest());
+    bool stays = last && !pending->empty();
+    if (stays && last->id != own.id) {
+      ASSIGN_OR_RETURN(const bool acknowledged, handshake.IsAcknowledged(last->id));
+      ASSIGN_OR_RETURN(const bool decided, handshake.IsDecided(last->id));
+      stays = !acknowledged && !decided;
+    }
+    if (last && stays) return std::exchange(*pending, last->id) != last->id;
+    RETURN_IF_ERROR(handshake.Request(own));
+    *pending = own.id;
+    return true;
   }
 
   absl::StatusOr<Promotion> SwitchOver() {
@@ -184,8 +206,10 @@ class Promoter {
       ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer,
                        handshake.OfferOf(standby().attempt));
       RETURN_IF_ERROR(run_.Advance(standby().attempt_generation));
-      if (offer && standby().position >= offer->ts)
+      if (offer && standby().position >= offer->ts) {
+        RETURN_IF_ERROR(LoadFinalRawKeys(*offer));
         return Commit({.ts = offer->ts, .handshake = standby().attempt, .backup = offer->backup});
+      }
       ASSIGN_OR_RETURN(const bool decided, handshake.IsDecided(standby().attempt));
       if (decided) break;
       ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
@@ -195,6 +219,15 @@ class Promoter {
     return ResultOf(handshake.Cancel(
         standby().attempt,
         "its writer has stopped answering, and writes stay paused until that runs again"));
+  }
+
+  // Before the commit, so that the primary can still go on if this fails or takes too long.
+  absl::Status LoadFinalRawKeys(const HandoverOffer& offer) {
+    ASSIGN_OR_RETURN(const Manifest last, catalog_.Read(state().source, offer.backup));
+    if (!last.parts.contains(kRawPart) || last.ts <= standby().raw_ts) return absl::OkStatus();
+    RETURN_IF_ERROR(repository_.CheckPresent(last));
+    standby().source_has_raw |= last.parts.at(kRawPart).size > 0;
+    return run_.applier().ApplyRaw(last);
   }
 
   absl::StatusOr<Promotion> FailOver() {
@@ -229,9 +262,8 @@ class Promoter {
     RETURN_IF_ERROR(outcome.status());
     if (outcome->committed()) return outcome->promotion;
     return FailedPrecondition(
-        "the primary has not handed over: {}. Remove the cause and try again, or give its last "
-        "commits up with "
-        "`standby promote --accept-loss`",
+        "the primary has not handed over: {}. Remove the cause and try again. Only if that is "
+        "impossible, give its last commits up with `standby promote --accept-loss`",
         Printable(outcome->reason));
   }
 

@@ -73,6 +73,8 @@ absl::Status StandbyApplier::ApplyIncrement(const Manifest& increment) {
 }
 
 absl::Status StandbyApplier::ApplyRaw(const Manifest& backup) {
+  standby().raw_ts = 0;
+  RETURN_IF_ERROR(claim_.Save());
   RETURN_IF_ERROR(ClearKeys(&cluster_, kRawPart, RangeSet::All(), claim_.fence()));
   claim_.state().loaded = claim_.state().records = 0;
   if (backup.parts.at(kRawPart).size > 0) RETURN_IF_ERROR(restorer_.LoadRaw(backup, {}));
