@@ -310,11 +310,11 @@ TEST_F(RegionTaskTest, RefusalsAreFinalAndKeepTheirCodeInEveryForm) {
   }
 }
 
-TEST(ErrorText, OfAScanIsInItsPair) {
+TEST(StatusOfReply, OfAScanIsInItsPair) {
   kvrpcpb::RawScanResponse response;
-  EXPECT_EQ(ErrorText(response), "");
+  EXPECT_EQ(StatusOfReply(response).message(), "");
   response.add_kvs()->mutable_error()->set_abort("ResultTooLarge");
-  EXPECT_EQ(ErrorText(response), "ResultTooLarge");
+  EXPECT_EQ(StatusOfReply(response).message(), "ResultTooLarge");
 }
 
 }  // namespace

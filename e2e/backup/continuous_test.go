@@ -194,6 +194,7 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			url := t.TempDir()
 			source, target := single(t, allow(url)+quickFeed), single(t, allow(url))
+			source.muteStores()
 			writer := source.followInto(url)
 			source.ctl("txn", "put", "a", "1", "b", "1")
 			volumes := source.Stores
@@ -210,7 +211,7 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 			source.ctl("txn", "put", "c", "2")
 			source.awaitLog(writer)
 			source.awaitLog(writer)
-			contains(t, writer.kill(), want)
+			require.Regexp(t, want+"|there was a recovery", writer.kill())
 			// A run that is killed before its first piece must not lead the next one to close the gap.
 			gap := fmt.Sprint(source.list(url)[1].Timestamp)
 			for _, piece := range piecesAt(url) {

@@ -19,8 +19,15 @@ import (
 	"e2e/process/minio"
 )
 
-// copyVolumes returns a function that puts the copies back, and restarts the cluster. PD forgets
-// the stores' last heartbeats then, so it notices the rollback only if they have restarted in between.
+// muteStores keeps the stores from telling PD of their writes, unless they restart or become slow.
+func (s *site) muteStores() {
+	for _, p := range s.Stores {
+		must(s.t, p.EditConfig(`heartbeat-tick-interval = "1s"`, `heartbeat-tick-interval = "1h"`))
+	}
+	s.crash()
+}
+
+// copyVolumes returns a function that puts the copies back, and restarts the cluster.
 func (s *site) copyVolumes(servers ...*cluster.Process) (rollBack func()) {
 	for _, p := range servers {
 		p.Pause()
@@ -57,6 +64,7 @@ func TestIncrementAfterVolumeRollback(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			source, target := single(t, allow(dir)), single(t, allow(dir))
+			source.muteStores()
 			source.ctl("txn", "put", "a", "1", "b", "1")
 			source.backUp(dir, "--new-chain")
 			volumes := source.Stores
@@ -74,11 +82,26 @@ func TestIncrementAfterVolumeRollback(t *testing.T) {
 			if name == "stores and a range" {
 				must(t, source.fill(source.txn(), 2).DeleteRange(source.ctx, 0, 2))
 			}
-			contains(t, source.ctl("backup", "create", dir, "--incremental"), want)
+			require.Regexp(t, want+"|there was a recovery", source.ctl("backup", "create", dir, "--incremental"))
 			target.ctl("restore", dir)
 			contains(t, target.pairs(), "a 1 b 1 c 2")
 		})
 	}
+}
+
+func TestRollbackUndoesSplitsAndMerges(t *testing.T) {
+	t.Parallel()
+	s := single(t, "")
+	s.ctl("txn", "put", "a", "1", "z", "1")
+	must(t, s.Split(s.ctx, boundary([]byte("m"))))
+	rollBack := s.copyVolumes(s.Stores...)
+	must(t, s.Merge(s.ctx, boundary([]byte("a")), boundary([]byte("z"))))
+	must(t, s.Split(s.ctx, boundary([]byte("t"))))
+	s.crash()
+	rollBack()
+	contains(t, s.pairs(), "a 1 z 1")
+	s.crash()
+	contains(t, s.pairs(), "a 1 z 1")
 }
 
 func TestRangeDeletionLeavesNoHole(t *testing.T) {

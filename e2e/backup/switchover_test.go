@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -180,4 +181,49 @@ func TestSwitchoverRefusesRawKeysThatNoBackupCanHave(t *testing.T) {
 	first.ctl("raw", "--cf=write", "put", "stray", "1")
 	p.standby.refuses("stray", "standby", "switchover", url)
 	contains(t, first.ctl("backup", "create", url, "--only=raw"), "are left out")
+}
+
+func TestOlderCopiesFromBeforeASwitchoverAreRefused(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	store := first.Stores[0]
+	first.copyVolumes(store)
+	rollBackSecond := second.copyVolumes(second.Stores[0], second.PDs[0])
+	p.switchOver()
+	second.ctl("txn", "put", "a", "2")
+	p.catchUp()
+
+	first.crash()
+	store.Kill()
+	must(t, os.RemoveAll(store.DataDir()))
+	must(t, os.Rename(store.DataDir()+".copy", store.DataDir()))
+	must(t, store.Start())
+	first.await("the store to give up", func() bool { return !store.Running() })
+	contains(t, store.Tail(), "set up a new standby")
+
+	p.writers[second].kill()
+	rollBackSecond()
+	second.refuses("its data is an older copy", "standby", "promote", url)
+}
+
+func TestOneOfTwoPromotionsSucceedsADeadPrimary(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary := single(t, allow(url)+quickFeed)
+	primary.ctl("txn", "put", "a", "1")
+	writer := primary.followInto(url)
+	standbys := []*site{single(t, allow(url)), single(t, allow(url))}
+	for _, s := range standbys {
+		s.awaitStandby(s.launch(s.command("standby", "follow", url)), primary.awaitLog(writer))
+	}
+	writer.kill()
+	primary.Kill()
+	won := make(chan bool)
+	for _, s := range standbys {
+		go func() { won <- s.command("standby", "promote", url).Run() == nil }()
+	}
+	require.NotEqual(t, <-won, <-won)
 }

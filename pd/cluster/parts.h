@@ -37,7 +37,7 @@ struct ClusterParts {
   KeyspaceRegistry keyspaces{&leader, &markers, &checkers, &safe_points, &enforcement, &access};
   KeyKindRegistry key_kinds{&leader, &markers, &checkers, &rules, &labels, &access};
   Settings settings{&leader, &checkers, &rules, &mode};
-  StoreRegistry stores{&leader, &dispatcher, &checkers, &settings, &mode, &format};
+  StoreRegistry stores{&leader, &regions, &dispatcher, &checkers, &settings, &mode, &format};
   SchedulerRegistry schedulers{&leader, &dispatcher, &settings, &stores};
   RecoveryRunner recovery{&leader, &dispatcher, &checkers, &regions, &stores};
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "pd/cluster/rollbacks.h"
 #include "proto/extension_fields.h"
 
 namespace tikv::pd {
@@ -149,6 +150,15 @@ void RegionRegistry::Drop(const LockedState&, RegionId id) {
   if (regions_.Remove(id) != nullptr && cache_ != nullptr) cache_->Remove(id);
 }
 
+void RegionRegistry::ForgetRolledBack(const LockedState& state, MetaOps* ops) {
+  const PastRollbacks rollbacks(state->stores);
+  for (const RegionPtr& region : regions_.Scan("", "", 0)) {
+    if (rollbacks.MayHaveUndone(region->meta)) Drop(state, region->id());
+  }
+  merges_ = MergeHistory();
+  ops->push_back(meta::Op::DeleteRange(meta::KeySelector::Prefix(leader_->keys().Merges())));
+}
+
 void RegionRegistry::RefreshCounts(const LockedState& state) {
   pd::RefreshCounts(state->stores, state->config, leader_->NowMs(), state->leader_since_ms,
                     &regions_);
@@ -191,8 +201,11 @@ void RegionRegistry::AddSaved(const LockedState& state,
                               std::vector<std::shared_ptr<RegionInfo>> saved, size_t total) {
   constexpr size_t kPerLock = 32;
   CHECK(loading_);
+  const PastRollbacks rollbacks(state->stores);
   std::erase_if(saved, [&](const std::shared_ptr<RegionInfo>& region) {
-    const bool outdated = merges_.Outdates(*region) || HasOutlivedItsStores(state->stores, *region);
+    const bool outdated = merges_.Outdates(*region) ||
+                          HasOutlivedItsStores(state->stores, *region) ||
+                          rollbacks.MayHaveUndone(region->meta);
     if (outdated) cache_->Remove(region->id());
     return outdated;
   });

@@ -15,7 +15,8 @@ namespace tikv::pd {
 
 // Thread-safe.  Lookups take only the routing lock, which writers hold while they store one
 // region, or a few saved ones.
-// Invariants: a region is never replaced by an older one, and those in the MergeHistory stay gone.
+// Invariants: a region is never replaced by an older one, and those in the MergeHistory stay gone,
+// until ForgetRolledBack.
 class RegionRegistry {
  public:
   // What a region of sane size never exceeds; bounds what one message can make us keep.
@@ -64,6 +65,8 @@ class RegionRegistry {
                           int64_t now_ms);
   void PutFirst(const LockedState&, const metapb::Region& region);
   void Drop(const LockedState&, RegionId id);
+  // After a rollback, which may have undone any split, merge or election.
+  void ForgetRolledBack(const LockedState& state, MetaOps* ops);
   void NoteLoad(const LockedState&, const pdpb::StoreStats& stats) {
     hot_.OnStoreHeartbeat(stats, regions_);
   }

@@ -2,6 +2,8 @@
 // server/control/rollback_check.h has the stores' side.
 #pragma once
 
+#include <map>
+
 #include "pd/cluster/leadership.h"
 #include "proto/extensions.pb.h"
 
@@ -10,11 +12,26 @@ namespace tikv::pd {
 // Begins a history epoch, which ends every watch and chain of backups.
 MetaOps NewEpochOps(Leadership* leader, const LockedState& state, int64_t not_before_ms = 0);
 
-// Keeps what a store reports in its record.  True if that tells of a new rollback.
-bool NoteLogPosition(const replicapb::RollbackFields& reported, int64_t now_ms,
+// Keeps what a store reports in its record.
+void NoteLogPosition(const replicapb::RollbackFields& reported, int64_t now_ms,
                      metapb::Store* store);
-// Whether a majority of some region's voters may have gone back together with `store`.
-bool RollbackMayLoseCommits(const ClusterState& state, const StoreInfo& store);
+// For a store that registers: whether it tells of a new rollback, and a majority of some region's
+// voters may have gone back together with it.
+bool RollbackMayLoseCommits(const ClusterState& state, const metapb::Store& store);
+// FailedPrecondition for a standby or a replaced primary, where such a rollback may also have
+// undone the fence.
+absl::Status CheckMayLoseCommits(const ClusterState& state, bool is_standby);
+
+// The stores that have ever been rolled back.  A plain value.
+class PastRollbacks {
+ public:
+  explicit PastRollbacks(const StoreTable& stores);
+  // Whether a saved record may be from a history that its replicas have lost.
+  bool MayHaveUndone(const metapb::Region& region) const;
+
+ private:
+  std::map<uint64_t, uint64_t> id_by_store_;
+};
 
 // Gives the store the epoch, or begins a new one if the store knows a later one than PD.
 // REQUIRES: the lock is not held.

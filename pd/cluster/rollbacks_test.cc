@@ -1,5 +1,7 @@
 #include "pd/cluster/rollbacks.h"
 
+#include <gmock/gmock.h>
+
 #include "pd/cluster/testing/cluster_fixture.h"
 #include "proto/extension_fields.h"
 #include "protocol/backup.h"
@@ -35,10 +37,11 @@ TEST_F(RollbacksTest, OnlyThatOfAMajorityBeginsAnEpoch) {
   EXPECT_EQ(Register(9, 100, 70), 100u);
   EXPECT_EQ(Register(9, 600, 0), 100u) << "a late report";
   EXPECT_EQ(Epoch(), "");
-  for (const metapb::Peer& peer : region_.peers()) Register(peer.store_id(), 100, 80);
+  for (const metapb::Peer& peer : region_.peers()) Register(peer.store_id(), 100, 8'000'000);
   const std::string begun = Epoch();
   EXPECT_NE(begun, "");
-  Register(1, 200, 80);
+  EXPECT_THAT(cluster_->regions().Scan("", "", 0), testing::IsEmpty());
+  Register(1, 200, 8'000'000);
   EXPECT_EQ(Epoch(), begun);
 }
 

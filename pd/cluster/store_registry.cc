@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "pd/cluster/rollbacks.h"
+#include "pd/meta/standby_position.h"
 #include "pd/schedule/feasibility.h"
 #include "pd/schedule/filter.h"
 #include "proto/extension_fields.h"
@@ -22,21 +23,27 @@ std::map<std::string, std::string> LabelsOf(const StoreInfo& store) {
 }  // namespace
 
 void StoreRegistry::Put(const metapb::Store& store, Done done) {
+  const bool is_standby = meta::ReadStandbyPosition(leader_->host().meta).value_or(0).has_value();
   absl::Status status;
+  bool loses_commits = false;
   {
     const LockedState state = leader_->Lock();
-    status = Register(state, store);
+    loses_commits = RollbackMayLoseCommits(*state, store);
+    if (loses_commits) status = CheckMayLoseCommits(*state, is_standby);
+    if (status.ok()) status = Register(state, store);
     if (status.ok()) {
       StoreInfo& known = *stores_.FindMutable(StoreId(store.id()));
-      MetaOps ops;
-      if (NoteLogPosition(ExtensionOf<replicapb::RollbackFields>(store), leader_->NowMs(),
-                          &known.meta) &&
-          RollbackMayLoseCommits(*state, known))
-        ops = NewEpochOps(leader_, state);
+      NoteLogPosition(ExtensionOf<replicapb::RollbackFields>(store), leader_->NowMs(), &known.meta);
+      MetaOps ops = loses_commits ? NewEpochOps(leader_, state) : MetaOps();
+      if (loses_commits) regions_->ForgetRolledBack(state, &ops);
       ops.push_back(StoreOp(known));
-      leader_->Write(state, std::move(ops), std::move(done));
-      return format_->Raise(state);
+      leader_->Write(state, std::move(ops), std::exchange(done, nullptr));
+      format_->Raise(state);
     }
+  }
+  if (status.ok()) {
+    if (loses_commits) dispatcher_->EndStreams();  // So that all regions report again.
+    return;
   }
   if (IsServerTooOld(status)) leader_->Warn({std::string(Message(status))});
   leader_->AnswerWhenDurable(std::move(status), std::move(done));
@@ -161,12 +168,15 @@ absl::StatusOr<const StoreInfo*> StoreRegistry::OnHeartbeat(
   StoreInfo* store = stores_.FindMutable(StoreId(stats.store_id()));
   CHECK(store != nullptr);
   store->stats.clear_peer_stats();  // Clients that ask for the store have no use for them.
-  NoteLogPosition(ExtensionOf<replicapb::RollbackFields>(request), now_ms, &store->meta);
-  // The next leader starts from the saved time, which must not make a living store look down.
+  const auto reported = ExtensionOf<replicapb::RollbackFields>(request);
+  const bool has_written =
+      reported.log_position() > ExtensionOf<replicapb::RollbackFields>(store->meta).log_position();
+  NoteLogPosition(reported, now_ms, &store->meta);
+  // The next leader starts from the saved time, which must not make a living store look down.  It
+  // needs the log's position to notice a rollback.
   const int64_t save_every_ms =
       std::min(kPersistHeartbeatMs, state->config.schedule().max_store_down_ms / 3);
-  // A store that stops may be about to get another volume.
-  if (now_ms - store->persisted_heartbeat_ms > save_every_ms || stats.is_stopping()) {
+  if (has_written || now_ms - store->persisted_heartbeat_ms > save_every_ms) {
     store->persisted_heartbeat_ms = now_ms;
     leader_->Write(state, {StoreOp(*store)});
   }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "pd/cluster/format.h"
+#include "pd/cluster/region_registry.h"
 #include "pd/cluster/settings.h"
 
 namespace tikv::pd {
@@ -15,16 +16,18 @@ class StoreRegistry {
  public:
   using Done = Callback<absl::Status>;
 
-  StoreRegistry(Leadership* leader, OperatorDispatcher* dispatcher, Checkers* checkers,
-                Settings* settings, ReplicationMode* mode, FormatTracker* format)
+  StoreRegistry(Leadership* leader, RegionRegistry* regions, OperatorDispatcher* dispatcher,
+                Checkers* checkers, Settings* settings, ReplicationMode* mode,
+                FormatTracker* format)
       : leader_(leader),
+        regions_(regions),
         dispatcher_(dispatcher),
         checkers_(checkers),
         settings_(settings),
         mode_(mode),
         format_(format) {}
 
-  // Also see CheckStoreFormat.
+  // Also see CheckStoreFormat and CheckMayLoseCommits.
   void Put(const metapb::Store& store, Done done);
   // Starts to decommission a store.  Unless it is `destroyed`, FailedPrecondition if the other
   // stores cannot take its replicas.
@@ -69,6 +72,7 @@ class StoreRegistry {
   meta::Op StoreOp(const StoreInfo& store) const;
 
   Leadership* const leader_;
+  RegionRegistry* const regions_;
   OperatorDispatcher* const dispatcher_;
   Checkers* const checkers_;
   Settings* const settings_;
