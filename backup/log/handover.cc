@@ -84,6 +84,7 @@ absl::Status Handover::Prepare() {
         "the primary needs the cluster format of 0.3.0; see `tikv-ctl format`");
   RETURN_IF_ERROR(CheckNothingIsLeftOut(&cluster_, options_));
   options_.rate_limit = 0;  // Under one, the stores would wait for an idle CPU.
+  if (request_.min_ts != 0) RETURN_IF_ERROR(cluster_.RaiseTimestamp(request_.min_ts));
   if (request_.needs_increment)
     RETURN_IF_ERROR(CreateBackup(&cluster_, &repository_, options_, &progress_).status());
   ASSIGN_OR_RETURN(const bool decided, handshake_.IsDecided(request_.id));

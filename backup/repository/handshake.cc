@@ -4,7 +4,8 @@
 
 namespace tikv::client {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverRequest, id, successor, max_pause_ms, needs_increment)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HandoverRequest, id, successor, max_pause_ms,
+                                                needs_increment, min_ts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOffer, ts, backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOutcome, promotion, reason)
 

@@ -23,6 +23,7 @@ struct HandoverRequest {
   uint64_t successor = 0;
   int64_t max_pause_ms = 0;
   bool needs_increment = false;  // The standby's GC has passed the latest backup.
+  uint64_t min_ts = 0;           // If not 0, the standby's safe point may be as high as this.
 };
 
 // The primary takes no writes, and its log has all commits.

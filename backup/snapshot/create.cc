@@ -86,6 +86,8 @@ class BackupRun {
     const std::string_view why = Message(increment.status());
     if (options_.kind == Kind::kMigration)
       return FailedPrecondition("the migration must start over with an empty cluster: {}", why);
+    // The cause may be that the cluster has become a standby meanwhile.
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     progress_.Note(fmt::format("making a full backup: {}", why));
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;

@@ -124,10 +124,10 @@ class Promoter {
       progress_.Warn(
           "the bucket has no conditional put, so check that no other cluster takes writes");
     RETURN_IF_ERROR(run_.Advance(generation));
-    ASSIGN_OR_RETURN(const bool continues_chain, HoldChain());
+    ASSIGN_OR_RETURN(const HandoverRequest request, HoldChain());
     if (options_.mode == PromotionMode::kAcceptLoss) return FailOver();
 
-    ASSIGN_OR_RETURN(const bool alive, Request(!continues_chain));
+    ASSIGN_OR_RETURN(const bool alive, Request(request));
     if (alive) return SwitchOver();
     if (options_.mode == PromotionMode::kSwitchover)
       return FailedPrecondition(
@@ -140,25 +140,31 @@ class Promoter {
     return FailOver();
   }
 
-  // Until this cluster's own backups take the hold over.  False if GC has passed the latest backup.
-  absl::StatusOr<bool> HoldChain() {
+  // Until this cluster's own backups take the hold over.  The request asks for what makes up for
+  // GC.
+  absl::StatusOr<HandoverRequest> HoldChain() {
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(state().source));
     const auto hold = [this](uint64_t ts) {
       return cluster_.HoldGc(ChainHolder(repository_), ts, std::chrono::minutes(10));
     };
     const absl::Status held = hold(std::min(latest[kTxnPart].ts, standby().position));
-    if (absl::IsOutOfRange(held)) hold(standby().position).IgnoreError();
-    return !absl::IsOutOfRange(held);
+    HandoverRequest request{standby().attempt, cluster_.id(),
+                            options_.max_pause / std::chrono::milliseconds(1),
+                            absl::IsOutOfRange(held)};
+    // A reload leaves the safe point at this cluster's own time, which may be ahead of the
+    // primary's.
+    if (request.needs_increment && absl::IsOutOfRange(hold(standby().position))) {
+      ASSIGN_OR_RETURN(request.min_ts, cluster_.Timestamp());
+      hold(request.min_ts).IgnoreError();
+    }
+    return request;
   }
 
   // True once the writer has acknowledged the request, and false if neither it nor its log shows
   // life.
-  absl::StatusOr<bool> Request(bool needs_increment) {
+  absl::StatusOr<bool> Request(const HandoverRequest& request) {
     constexpr Duration kSilence = std::chrono::seconds(6), kPatience = std::chrono::seconds(20);
     Handshake handshake = OwnHandshake();
-    const HandoverRequest request{standby().attempt, cluster_.id(),
-                                  options_.max_pause / std::chrono::milliseconds(1),
-                                  needs_increment};
     progress_.Note("asking the primary to hand over");
     const MonotonicTime begin = clock_.Now();
     std::string pending;
