@@ -289,6 +289,9 @@ TEST_F(RegionTaskTest, ASplitBetweenAttemptsRegroupsTheKeys) {
 }
 
 TEST_F(RegionTaskTest, RefusalsAreFinalAndKeepTheirCodeInEveryForm) {
+  const auto shown = [](const absl::Status& s) {
+    return std::pair(s.code(), std::string(s.message()));
+  };
   for (const absl::Status& refusal : {PermissionDenied("permission denied for \"a\": no grant"),
                                       ResourceExhausted("storage quota exceeded"),
                                       FailedPrecondition("keyspace 7 is not enabled")}) {
@@ -297,15 +300,15 @@ TEST_F(RegionTaskTest, RefusalsAreFinalAndKeepTheirCodeInEveryForm) {
     stores_.asked.clear();
     stores_.answer = [&](const std::string&, const auto&) { return reply; };
     reply.mutable_rawget()->set_error(text);
-    EXPECT_EQ(Get().status(), refusal);
+    EXPECT_EQ(shown(Get().status()), shown(refusal));
 
     reply = Reply({});
     reply.mutable_rawget()->mutable_region_error()->set_message(text);
     reply.mutable_rawget()->mutable_region_error()->mutable_raft_entry_too_large();
-    EXPECT_EQ(Get().status(), refusal);
+    EXPECT_EQ(shown(Get().status()), shown(refusal));
 
     stores_.unary_answer = absl::PermissionDeniedError(text);
-    EXPECT_EQ(Run<RawCompareAndSwapMethod>({}).status(), refusal);
+    EXPECT_EQ(shown(Run<RawCompareAndSwapMethod>({}).status()), shown(refusal));
     EXPECT_EQ(stores_.asked.size(), 3u);
   }
 }

@@ -23,4 +23,8 @@ faults:
   - {what: kill, at: 24s100ms, lasts: 1s, whom: [leader], stream: 14}
   - {what: transfer-leader, at: 30s, count: 4, stream: 15}
   - {what: transfer-leader, at: 35s, count: 4, stream: 16}
+  - {what: transfer-leader, at: 36s, count: 4, stream: 19}
+  - {what: transfer-leader, at: 37s, count: 4, stream: 20}
+  - {what: transfer-leader, at: 38s, count: 4, stream: 21}
+  - {what: transfer-leader, at: 39s, count: 4, stream: 22}
 at-least: {answered: 1000, operators: 10, "raft: an old order to campaign": 1}

@@ -5,6 +5,7 @@
 #include "e2e/sim/world/contents.h"
 #include "e2e/sim/world/store_backups.h"
 #include "e2e/sim/world/store_tenancy.h"
+#include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"

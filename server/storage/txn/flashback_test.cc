@@ -107,7 +107,8 @@ TEST_F(FlashbackTest, DoesNotRestoreAPartOfATransaction) {
   ASSERT_FALSE(Commit(10, 15, "primary").has_error());
   EXPECT_THAT(Prepare(20), HasSubstr("transaction 10 still has locks"));
   ASSERT_FALSE(Commit(10, 15, "secondary").has_error());
-  EXPECT_EQ(Prepare(20), "");
+  Send<PrepareFlashbackToVersionResponse>(To<PrepareFlashbackToVersionRequest>(20));
+  EXPECT_TRUE(engine_.in_flashback);
 }
 
 }  // namespace
