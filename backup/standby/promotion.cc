@@ -337,6 +337,10 @@ class Promoter {
     progress_.Warn(standby().pending_deletions);
     WarnOfInexact(state().inexact, &progress_);
 
+    // The old primary's writer may be away for a while before it follows.
+    if (promotion.clean())
+      RETURN_IF_ERROR(
+          catalog_.Pin(state().source, state().Primary(), promotion.ts, /*loading=*/false));
     RETURN_IF_ERROR(Demotion::Forget(&cluster_));
     RETURN_IF_ERROR(
         cluster_.RaiseTimestamp(protocol::HistoryEpoch::Decode(promotion.epoch, 0).begin_ts));
