@@ -48,14 +48,14 @@ func TestFullDiskServesDeletesAndResolvesLocks(t *testing.T) {
 	dead := g.abandon("a")
 	dead.prewrite(kvrpcpb.PrewriteRequest{}, "a", "b")
 
-	fill(t, disk, filepath.Join(disk, "filler"), 110<<20) // The reserve is 120 MiB.
+	fill(t, disk, filepath.Join(disk, "filler"), 50<<20) // The reserve is 120 MiB, and deletes go on down to a quarter.
 	await(t, "puts to be refused", func() bool { return g.refusesForSpace(kvrpcpb.Op_Put) })
 	txn := beginLocking(t, g.client, "old")
 	g.NoError(txn.Delete([]byte("old")))
 	g.NoError(txn.Commit(t.Context()))
 	g.True(g.get("old", g.now()).NotFound)
 
-	fill(t, disk, filepath.Join(disk, "more"), 50<<20)
+	fill(t, disk, filepath.Join(disk, "more"), 25<<20)
 	await(t, "deletes to be refused", func() bool { return g.refusesForSpace(kvrpcpb.Op_Del) })
 	g.send("a", tikvrpc.CmdCheckTxnStatus, &kvrpcpb.CheckTxnStatusRequest{PrimaryKey: []byte("a"), LockTs: dead.start, CurrentTs: math.MaxUint64})
 	g.send("b", tikvrpc.CmdResolveLock, &kvrpcpb.ResolveLockRequest{StartVersion: dead.start})
