@@ -11,6 +11,7 @@
 #include "lib/rpc/server_metrics.h"
 #include "server/config/config_metrics.h"
 #include "server/config/config_service.h"
+#include "server/control/lock_census.h"
 #include "server/control/lock_free_regions.h"
 #include "server/control/lock_patrol_service.h"
 #include "server/control/recovery_info.h"
@@ -143,6 +144,8 @@ void Listeners::RegisterGrpc() {
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*apis_.gate, engines_.kv.get(), &threads_.background,
                        bulk_.range_changes(), &apis_.transactions->storage.safe_points());
+  apis_.transactions->storage.deletions().SetCensus(
+      CensusOfAllStores(&*replication_.pd, &replication_.channels, &threads_.completions));
   apis_.transactions->commands.ReportRangeDeletions(bulk_.range_changes());
   apis_.transactions->deadlocks.SetLockRights(
       std::bind_front(&TenantTable::MayLock, tenancy_.gates()->table));

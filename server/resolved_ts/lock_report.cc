@@ -75,4 +75,19 @@ absl::StatusOr<replicapb::PatrolResponse> LockReporter::Report(uint64_t started_
   return report;
 }
 
+absl::StatusOr<replicapb::PatrolResponse> LockReporter::Census() {
+  replicapb::PatrolResponse report;
+  for (const auto& [summary, keys] : tracker_->StartedBefore(UINT64_MAX)) {
+    for (const std::string& key : keys) {
+      ASSIGN_OR_RETURN(const std::optional<LockRecord> lock, tracker_->Verify(key, summary));
+      if (!lock) continue;
+      report.add_locks()->set_start_ts(summary.txn.start_ts);
+      break;
+    }
+  }
+  tracker_->RetryOverflow(UINT64_MAX);
+  report.set_partial(tracker_->needs_scan());
+  return report;
+}
+
 }  // namespace tikv::server

@@ -22,6 +22,8 @@ class LockReporter {
   explicit LockReporter(LockTracker* tracker) : tracker_(tracker) {}
 
   absl::StatusOr<replicapb::PatrolResponse> Report(uint64_t started_before);
+  // See PatrolRequest.census.
+  absl::StatusOr<replicapb::PatrolResponse> Census();
 
  private:
   LockTracker* const tracker_;

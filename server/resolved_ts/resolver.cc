@@ -124,6 +124,12 @@ absl::Status Resolver::ScanLocksIfDue() {
 // The pushes do not wait for the strand, which may be scanning.
 void Resolver::Patrol(const replicapb::PatrolRequest& request,
                       Callback<absl::StatusOr<replicapb::PatrolResponse>> done) {
+  if (request.census()) {
+    return deps_.strand->Post([this, done = std::move(done)]() mutable {
+      const absl::Status scanned = ScanLocksIfDue();
+      std::move(done)(scanned.ok() ? reporter_.Census() : scanned);
+    });
+  }
   std::vector<std::pair<TxnId, uint64_t>> pushes;
   pushes.reserve(request.pushed_size());
   for (const auto& txn : request.pushed()) {

@@ -54,6 +54,31 @@ bool Latches::Acquire(const std::vector<std::string_view>& keys, Callback<Guard>
   return true;
 }
 
+void Latches::AfterHolders(Task then) {
+  struct Countdown {
+    void Arrive() {
+      if (--left == 0) std::move(then)();
+    }
+    Task then;
+    std::atomic<size_t> left{1};
+  };
+  const auto countdown = std::make_shared<Countdown>();
+  countdown->then = std::move(then);
+  for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
+    Shard& shard = shards_[i];
+    const MutexLock lock(&shard.mutex);
+    for (auto& [slot, queue] : shard.held) {
+      Command& marker = *queue.emplace_back(std::make_shared<Command>());
+      marker.slots = {slot};
+      marker.missing = 1;
+      marker.granted = [countdown](Guard) { countdown->Arrive(); };
+      ++countdown->left;
+      ++waiting_;
+    }
+  }
+  countdown->Arrive();
+}
+
 // In ascending order, as every thread does.
 void Latches::Lock(ShardSet set) {
   for (; set != 0; set &= set - 1) shards_[std::countr_zero(set)].mutex.Lock();

@@ -57,6 +57,9 @@ class Latches {
   // Calls `granted` once every key is latched: inside this call, or later on a thread that releases
   // latches.  False, and `granted` untouched, when too many commands wait.
   bool Acquire(const std::vector<std::string_view>& keys, Callback<Guard>&& granted);
+  // Runs `then` once all commands that hold or await latches now have released them.  It delays no
+  // other command.
+  void AfterHolders(Task then);
 
  private:
   struct Command {

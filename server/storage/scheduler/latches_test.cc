@@ -87,5 +87,19 @@ TEST(Latches, WaitersAreBounded) {
   EXPECT_FALSE(latches.Acquire({"a"}, [](Latches::Guard) {}));
 }
 
+TEST(Latches, AfterHoldersWaitsOnlyForEarlierCommands) {
+  Latches latches;
+  Latches::Guard holder, waiter, later;
+  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { holder = std::move(g); }));
+  ASSERT_TRUE(latches.Acquire({"a", "b"}, [&](Latches::Guard g) { waiter = std::move(g); }));
+  bool ran = false;
+  latches.AfterHolders([&] { ran = true; });
+  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { later = std::move(g); }));
+  holder.Release();
+  EXPECT_FALSE(ran);
+  waiter.Release();
+  EXPECT_TRUE(ran);
+}
+
 }  // namespace
 }  // namespace tikv::server

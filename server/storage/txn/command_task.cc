@@ -74,8 +74,22 @@ void CommandTask::Begin() {
   plan_.range || plan_.sweep ? barrier.NoteRead(plan_.read_ts, header_.region)
                              : barrier.NoteRead(plan_.read_ts, header_.region, keys_);
   if (plan_.sweep) return FindKeys();
+  if (plan_.deletes_range && header_.flashback_ts == 0 && storage_->deletions_.has_census())
+    return PrepareDeletion();
   if (MustWaitForTurn()) return WaitForTurn();
   plan_.access == Access::kRead ? AwaitCommits() : LatchKeys();
+}
+
+void CommandTask::PrepareDeletion() {
+  on_caller_ = false;
+  storage_->deletions_.Prepare(
+      {header_.region, Span(), deps_.clock->Now()},
+      [this, self = shared_from_this()](RangeDeletions::Prepared deletion) {
+        if (!deletion.ok())
+          return Fail(RegionError::ServerIsBusy(std::string(deletion.status().message())));
+        deletion_ = *std::move(deletion);
+        LatchKeys();
+      });
 }
 
 void CommandTask::FindKeys() {
@@ -157,7 +171,11 @@ void CommandTask::Latch(const std::vector<std::string_view>& keys) {
           header_.trace->keys = keys_.size();
         }
         latches_ = std::move(guard);
-        if (plan_.access == Access::kRead) Release();
+        if (plan_.access == Access::kRead) {
+          Release();
+        } else if (storage_->deletions_.Excludes(header_.region, keys_)) {
+          return Fail(RegionError::ServerIsBusy("the key's range is being deleted"));
+        }
         Read();
       });
   if (!accepted) Fail(deps_.reads->admission().Reject(Overload::kLatchQueue));
@@ -193,6 +211,9 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
     const Timed timed = plan_.picks_commit_ts ? Timed::kByStore : Timed::kByClient;
     if (!hold_) hold_.emplace(&storage_->barrier_, header_.region, keys_, *plan_.own_ts, timed);
   }
+  if (deletion_ != nullptr && view.region().since > deletion_->began) {
+    return {RegionError::ServerIsBusy("the region has changed during the deletion")};
+  }
   MvccReader reader(&view, Span(), deps_.reads, turn, memory_locks_);
   const KeySpan& span = reader.span();
   MvccWriter writer(&reader, &storage_->pushed(), storage_->settings_.max_write_bytes);
@@ -201,6 +222,7 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
               .known = storage_->known_,
               .keys = keys_,
               .span = span,
+              .locking_txns = deletion_ == nullptr ? nullptr : &deletion_->unfinished,
               .unfinished = unfinished_};
   if (plan_.access != Access::kRead) DescribeTime(&scope);
   scope.has_lookalikes = plan_.range && plan_.access != Access::kRead && deps_.has_lookalikes();
@@ -387,6 +409,7 @@ void CommandTask::DropHold() {
 void CommandTask::Release() {
   DropHold();
   writing_values_.reset();
+  deletion_.reset();
   latches_.Release();
 }
 

@@ -47,6 +47,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   uint64_t SealedTs() const;
   void Seal();
   void Begin();
+  void PrepareDeletion();
   void FindKeys();
   void FinishAfterPause();
   Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);
@@ -100,6 +101,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   Asked asked_ = Asked::kNo;
   ReadFence fence_;         // Of a replica read.
   bool refreshed_ = false;  // The safe points are newer than the view.
+  std::shared_ptr<const RangeDeletions::Deletion> deletion_;
   DeletionGate::Pass writing_values_;
   Latches::Guard latches_;
   std::optional<ReadBarrier::Hold> hold_;  // Ends before the latches do.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -88,6 +89,7 @@ struct Plan {
   bool retried = false;            // The client says that there was such an attempt.
   std::optional<WaitRule> wait;
   std::optional<FlashbackStep> flashback;
+  bool deletes_range = false;     // See RangeDeletions.
   bool needs_new_format = false;  // It writes records of kNewLocksFormat.
   // How full a disk it may write to, even if the client does not ask for that.  Steps of a delete
   // may use half of the reserve.  Resolving locks may use all: reads and backups wait for it, and
@@ -136,6 +138,8 @@ struct Scope {
   bool stores_floors = true;    // The cluster format has LockRecord::commit_floor.
   bool fenced = false;          // It runs behind a fence or a flashback's freeze.
   bool has_lookalikes = false;  // See protocol::kLookalikeKeys.
+  // For a range deletion: the start timestamps of the transactions that have locks anywhere.
+  const std::set<uint64_t>* locking_txns = nullptr;
   // While a command leaves this set, its changes are written, and it runs on the same keys again
   // and finds it here.
   std::optional<Unfinished> unfinished;

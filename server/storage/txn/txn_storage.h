@@ -11,6 +11,7 @@
 #include "server/storage/scheduler/read_scheduler.h"
 #include "server/storage/txn/command.h"
 #include "server/storage/txn/lock_replicator.h"
+#include "server/storage/txn/range_deletions.h"
 #include "server/storage/txn/safe_points.h"
 #include "server/storage/txn/sweep_joiner.h"
 #include "server/storage/txn/timestamp_oracle.h"
@@ -69,6 +70,7 @@ class TxnStorage {
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
   SafePointGuard& safe_points() { return safe_points_; }
+  RangeDeletions& deletions() { return deletions_; }
   KnownTransactions& known() { return known_; }
   PushedTransactions& pushed() { return known_.pushed; }
   // The highest timestamp of a read or from PD.  Takes some microseconds.
@@ -100,6 +102,7 @@ class TxnStorage {
   SafePointGuard safe_points_{deps_.safe_points, deps_.clock, deps_.strand};
   ReadBarrier barrier_;
   Latches latches_;
+  RangeDeletions deletions_{&latches_};
   LockWaits waits_;
   MemoryLocks memory_locks_;
   LockReplicator lock_replicator_;

@@ -256,6 +256,25 @@ TEST_F(TxnStorageTest, DeleteRangeWaitsForAnAsyncCommit) {
   EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
 }
 
+TEST_F(TxnStorageTest, DeleteRangeKeepsThePrimaryOfAnUnfinishedCommit) {
+  Callback<absl::StatusOr<std::set<uint64_t>>> census;
+  storage_.deletions().SetCensus([&](auto done) { census = std::move(done); });
+  Call<PrewriteResponse>(Puts(10, {"a", "z"}));
+  ASSERT_FALSE(Commit(10, 15, "a").has_error());
+  DeleteRangeRequest request;
+  request.set_end_key("m");
+  for (const uint64_t locking : {10, 20}) {
+    const auto reply = Send<DeleteRangeResponse>(request);
+    EXPECT_TRUE(Call<PrewriteResponse>(Puts(20, {"b"})).region_error().has_server_is_busy());
+    EXPECT_FALSE(Call<PrewriteResponse>(Puts(20, {"m"})).has_region_error());
+    std::exchange(census, nullptr)(std::set{locking});
+    scheduler_.RunReady();
+    EXPECT_EQ(reply->value().has_region_error(), locking == 10);
+    EXPECT_EQ(Entries(engine::Cf::kWrite), locking == 10 ? 1 : 0);
+  }
+  EXPECT_FALSE(Call<PrewriteResponse>(Puts(30, {"b"})).has_region_error());
+}
+
 TEST_F(TxnStorageTest, DeleteRangeSparesRawKeys) {
   for (const char* key : {"b", "d1", "d2", "f"}) Write(10, key, std::string(300, 'v'));
   engine::WriteBatch raw;
