@@ -51,6 +51,7 @@ class Host {
   bool rotten = false;          // or for good.
   bool removed = false;         // Left the cluster.
   bool may_be_removed = false;  // The order failed, or its answer was lost.
+  bool start_skipped = false;   // A fault has ended while it counted as removed.
 };
 
 // See Host.

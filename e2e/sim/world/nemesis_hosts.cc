@@ -49,6 +49,7 @@ void Nemesis::BringDown(Host* host, bool power_cut, Duration lasts) {
 
 void Nemesis::BringUp(Host* host) {
   host->down = false;
+  host->start_skipped = host->removed;
   if (host->removed) return;
   report_(fmt::format("{} starts", host->name()));
   cluster_->Count("restarts");

@@ -97,6 +97,8 @@ void Nemesis::Order(const ActivePtr& active) {
             if (removed.ok()) cluster_->Count("members removed");
             host->removed = removed.ok();
             host->may_be_removed = !removed.ok();
+            if (std::exchange(host->start_skipped, false) && !host->removed && !host->down)
+              host->Start();
           });
     }
     return;

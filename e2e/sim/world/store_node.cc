@@ -18,6 +18,7 @@
 #include "protocol/announcement.h"
 #include "server/backup/range_change_items.h"
 #include "server/control/identity.h"
+#include "server/control/lock_census.h"
 #include "server/control/lock_free_regions.h"
 #include "server/control/lock_patrol_service.h"
 #include "server/control/recovery_info.h"
@@ -386,6 +387,8 @@ void StoreNode::Process::RegisterImport() {
 }
 
 void StoreNode::Process::RegisterBackups() {
+  transactions->storage.deletions().SetCensus(
+      server::CensusOfAllStores(&*pd, &channels, completions.get()));
   transactions->commands.ReportRangeDeletions(&*range_changes);
   const server::BackupDependencies jobs{
       .store = StoreId(store.id()),

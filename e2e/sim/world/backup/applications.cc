@@ -20,6 +20,11 @@ absl::StatusOr<Response> CallRaw(Program& program, const std::string& method, Re
   return response;
 }
 
+// Keys of the first sort before the lanes, and so become primary keys.
+const char* ScratchFolder(Random* random) {
+  return random->OneIn(2) ? "early-scratch/" : "scratch/";
+}
+
 }  // namespace
 
 absl::Status Applications::Run(Program& program) {
@@ -54,11 +59,10 @@ absl::Status Applications::Commit(Program& program, size_t lane) {
   const size_t id = lanes_.Draw(lane, LeadingNumber(head.value_or("")), txn->start_ts(), &random);
   for (const auto& [key, value] : lanes_.at(id).writes)
     RETURN_IF_ERROR(value ? txn->Put(key, *value) : txn->Delete(key));
-  // A range deletion must not race with the record of an outcome.  That is the primary key, which
-  // is the least, or every key of an async commit.
-  if (deletes_ranges_ && options.commit_mode == client::CommitMode::kTwoPhase)
+  if (deletes_ranges_)
     RETURN_IF_ERROR(
-        txn->Put(fmt::format("scratch/{}{}", random.Uniform(10), lane), std::to_string(id)));
+        txn->Put(fmt::format("{}{}{}", ScratchFolder(&random), random.Uniform(10), lane),
+                 std::to_string(id)));
   ASSIGN_OR_RETURN(const auto result, program.OnDriver<absl::StatusOr<client::CommitResult>>(
                                           [&](auto*, auto done) { txn->Commit(done); }));
   lanes_.at(id).commit_ts = result.commit_ts;
@@ -164,8 +168,9 @@ absl::Status Applications::CheckRawKeys(Program& program) {
 
 absl::Status Applications::DeleteRange(Program& program) {
   const uint64_t first = world_.random.Uniform(6);
-  world_.Note(fmt::format("{} deletes from scratch/{}", program.site().name(), first));
-  const RangeSet keys({fmt::format("scratch/{}", first), fmt::format("scratch/{}", first + 4)});
+  const std::string folder = ScratchFolder(&world_.random);
+  world_.Note(fmt::format("{} deletes from {}{}", program.site().name(), folder, first));
+  const RangeSet keys({folder + std::to_string(first), folder + std::to_string(first + 4)});
   return client::ClearKeys(program.cluster(), client::kTxnPart, keys, /*token=*/0);
 }
 

@@ -382,6 +382,10 @@ class Drill {
 
   // With a healthy primary, plain `promote` is a switchover.
   void SwitchOver() {
+    // The pause must not include the time until a supervisor starts the application.
+    for (const Site& site : sites_) {
+      while (std::ranges::none_of(Named(site, "application"), &Program::running)) Sleep(Seconds(1));
+    }
     const uint64_t broken_chains = world_.report.counts["broken chains"];
     applications_.TakeLongestPause();
     if (const absl::Status s = Promote(AnyStandby(), Mode::kAuto).Wait(); !s.ok())
@@ -430,12 +434,29 @@ class Drill {
     }
 
     stopped_ = true;
+    const bool fails_over = random_.OneIn(4);
+    if (fails_over) FailOverUnderLoad();
     for (Program* program : running_) program->Kill();
     for (Site& site : sites_) site.CutPower();
     Restores& restores = restores_.emplace(&world_, &applications_, first_.id);
     restores.RestoreAnyTime();
-    random_.OneIn(2) ? restores.RestoreAnyTime() : restores.RestoreLatest(expected);
+    if (fails_over) {
+      restores.RestoreLatest(std::nullopt);
+    } else {
+      random_.OneIn(2) ? restores.RestoreAnyTime() : restores.RestoreLatest(expected);
+    }
     restores.PruneAfterDamage();
+  }
+
+  // Leaves the log ending in pieces that the old primary has written after it was replaced.
+  void FailOverUnderLoad() {
+    Site& standby = AnyStandby();
+    for (Program* writer : Named(standby, "backup follow")) writer->Kill();
+    Launch(Primary(), "application", std::bind_front(&Applications::Run, &applications_));
+    world_.bucket.set_quality({std::chrono::milliseconds(500), 0});
+    Sleep(Seconds(3));
+    Promote(standby, Mode::kAcceptLoss).Wait().IgnoreError();
+    world_.bucket.set_quality({});
   }
 
   // ---- looking things up ----

@@ -14,8 +14,9 @@ void Restores::RestoreAnyTime() {
   RestoreTo(catalog, world_.random.Between(window.from_ts, window.to_ts));
 }
 
-void Restores::RestoreLatest(const Pairs& expected) {
-  if (RestoreTo(bucket_->catalog().Load(folder_).value(), std::nullopt) != expected)
+void Restores::RestoreLatest(const std::optional<Pairs>& expected) {
+  const Pairs restored = RestoreTo(bucket_->catalog().Load(folder_).value(), std::nullopt);
+  if (expected && restored != *expected)
     world_.Violate("I60", "the latest restore differs from the primary");
 }
 

@@ -14,7 +14,7 @@ class Restores {
 
   // To a random time of those that are offered, under kills, pauses and second copies.
   void RestoreAnyTime();
-  void RestoreLatest(const Pairs& expected);
+  void RestoreLatest(const std::optional<Pairs>& expected);
   // Damages the newest chain, and prunes all but one.
   void PruneAfterDamage();
 
