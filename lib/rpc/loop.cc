@@ -66,7 +66,10 @@ void Loop::Start() {
 
 void Loop::Stop() {
   if (!thread_.joinable()) return;
-  mailbox_->Post(Task([this] { stopping_ = true; }));
+  {
+    const WakeLater before_joining;  // The caller may be another loop, which would put it off.
+    mailbox_->Post(Task([this] { stopping_ = true; }));
+  }
   thread_.join();
 }
 

@@ -1,6 +1,9 @@
 #include "lib/rpc/resolver.h"
 
 #include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
 
 #include <cstring>
 #include <thread>
@@ -61,6 +64,29 @@ void Resolver::Resolve(const HostPort& where, Callback<Addresses> done) {
     lookups->fetch_sub(1);
     std::move(done)(std::move(found));
   }).detach();
+}
+
+absl::StatusOr<int> StartConnecting(const SocketAddress& to, std::chrono::milliseconds patience) {
+  const int fd = socket(to.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return Unavailable("{}", strerror(errno));
+  const int one = 1;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+  // Over a cut line, that is sooner than a ping would tell.
+  const auto ms = static_cast<unsigned>(patience.count());
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
+  if (connect(fd, reinterpret_cast<const sockaddr*>(&to.storage), to.size) == 0 ||
+      errno == EINPROGRESS)
+    return fd;
+  absl::Status failure = Unavailable("{}", strerror(errno));
+  close(fd);
+  return failure;
+}
+
+absl::Status ConnectResult(int fd) {
+  int error = 0;
+  socklen_t size = sizeof(error);
+  getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
+  return error == 0 ? absl::OkStatus() : Unavailable("{}", strerror(error));
 }
 
 }  // namespace tikv::rpc

@@ -1,10 +1,11 @@
-// From "host:port" to addresses of sockets.
+// From "host:port" to a connected socket.
 #pragma once
 
 #include <absl/status/statusor.h>
 #include <sys/socket.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -42,5 +43,10 @@ class Resolver {
  private:
   std::shared_ptr<std::atomic<int>> lookups_ = std::make_shared<std::atomic<int>>(0);
 };
+
+// A non-blocking socket, which breaks when sent bytes stay unacknowledged for `patience`.  Once it
+// is writable, ConnectResult says whether it has connected.
+absl::StatusOr<int> StartConnecting(const SocketAddress& to, std::chrono::milliseconds patience);
+absl::Status ConnectResult(int fd);
 
 }  // namespace tikv::rpc

@@ -1,11 +1,6 @@
 #include "lib/rpc/stream_connection.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
-
-#include <cstring>
 
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
@@ -18,17 +13,6 @@ constexpr std::string_view kTlsFailure = ": TLS: ";
 bool IsTlsFailure(const absl::Status& status) {
   return absl::IsUnavailable(status) && Message(status).find(kTlsFailure) != std::string_view::npos;
 }
-namespace {
-
-void SetSocketOptions(int fd, std::chrono::milliseconds patience) {
-  const int one = 1;
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-  // Bytes that nobody acknowledges: over a cut line, sooner than a ping would tell.
-  const auto ms = static_cast<unsigned>(patience.count());
-  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
-}
-
-}  // namespace
 
 StreamConnection::StreamConnection(StreamClientState* client, std::string address, std::string path,
                                    CallOptions options,
@@ -129,21 +113,14 @@ void StreamConnection::OnResolved(Addresses addresses) {
 
 void StreamConnection::ConnectNext() {
   while (next_address_ < addresses_.size()) {
-    const SocketAddress& to = addresses_[next_address_++];
-    const int fd = socket(to.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
-      connect_error_ = strerror(errno);
-      continue;
-    }
-    transport_.emplace(fd);
-    SetSocketOptions(fd, client_->options.keepalive_timeout);
-    if (connect(fd, reinterpret_cast<const sockaddr*>(&to.storage), to.size) == 0 ||
-        errno == EINPROGRESS) {
+    const absl::StatusOr<int> fd =
+        StartConnecting(addresses_[next_address_++], client_->options.keepalive_timeout);
+    if (fd.ok()) {
+      transport_.emplace(*fd);
       state_ = State::kConnecting;
-      return client_->loop.Watch(fd, EPOLLOUT, this);
+      return client_->loop.Watch(*fd, EPOLLOUT, this);
     }
-    connect_error_ = strerror(errno);
-    transport_.reset();
+    connect_error_ = Message(fd.status());
   }
   Finish(Unavailable("{}: cannot connect: {}", address_, connect_error_));
 }
@@ -159,11 +136,8 @@ void StreamConnection::OnEvents(uint32_t events) {
 }
 
 void StreamConnection::OnConnected() {
-  int error = 0;
-  socklen_t size = sizeof(error);
-  getsockopt(transport_->fd(), SOL_SOCKET, SO_ERROR, &error, &size);
-  if (error != 0) {
-    connect_error_ = strerror(error);
+  if (const absl::Status status = ConnectResult(transport_->fd()); !status.ok()) {
+    connect_error_ = Message(status);
     client_->loop.Unwatch(transport_->fd());
     transport_.reset();
     return ConnectNext();

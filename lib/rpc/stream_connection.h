@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/rpc/client_headers.h"
 #include "lib/rpc/gather.h"
 #include "lib/rpc/loop.h"
 #include "lib/rpc/message_reader.h"
@@ -132,13 +133,9 @@ class StreamConnection final : public EventSource,
   // Input.
   MessageReader reader_;
   size_t unconsumed_ = 0;  // Bytes of answers whose credit was not returned.
-  size_t header_bytes_ = 0;
-  int http_status_ = 0;
-  bool is_grpc_ = false;
+  ResponseHeaders response_;
   bool settled_ = false;   // The peer's SETTINGS have come.
   bool answered_ = false;  // The peer has said all.
-  std::optional<int> grpc_status_;
-  std::string grpc_message_;
 
   // The loop's own.
   HostPort where_;

@@ -1,56 +1,15 @@
 // nghttp2's callbacks, and what the peer's answer means to a gRPC call.
 #include <algorithm>
 
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/header_field.h"
 #include "lib/rpc/stream_client_state.h"
 #include "lib/rpc/stream_connection.h"
-#include "lib/rpc/wire.h"
 
 namespace tikv::rpc {
 namespace {
 
-constexpr size_t kMaxHeaderBytes = 16 << 10;
-constexpr size_t kMaxContinuations = 8;
 constexpr uint32_t kAnswerWindowBytes = 64 << 10;
-
-// gRPC's table of HTTP/2 error codes.
-absl::StatusCode OfReset(uint32_t error_code) {
-  switch (error_code) {
-    case NGHTTP2_REFUSED_STREAM:
-      return absl::StatusCode::kUnavailable;
-    case NGHTTP2_CANCEL:
-      return absl::StatusCode::kCancelled;
-    case NGHTTP2_ENHANCE_YOUR_CALM:
-      return absl::StatusCode::kResourceExhausted;
-    case NGHTTP2_INADEQUATE_SECURITY:
-      return absl::StatusCode::kPermissionDenied;
-    default:
-      return absl::StatusCode::kInternal;
-  }
-}
-
-// gRPC's table of HTTP statuses, for answers from something that does not speak gRPC.
-absl::StatusCode OfHttp(int status) {
-  switch (status) {
-    case 400:
-      return absl::StatusCode::kInternal;
-    case 401:
-      return absl::StatusCode::kUnauthenticated;
-    case 403:
-      return absl::StatusCode::kPermissionDenied;
-    case 404:
-      return absl::StatusCode::kUnimplemented;
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-      return absl::StatusCode::kUnavailable;
-    default:
-      return absl::StatusCode::kUnknown;
-  }
-}
 
 }  // namespace
 
@@ -109,49 +68,19 @@ struct StreamCallbacks {
 
 void StreamConnection::OpenSession() {
   state_ = State::kOpen;
-  nghttp2_option* option = nullptr;
-  int result = nghttp2_option_new(&option);
-  if (result == 0) {
-    nghttp2_option_set_no_auto_window_update(option, 1);
-    nghttp2_option_set_max_continuations(option, kMaxContinuations);
-    result = nghttp2_session_client_new2(&session_, StreamCallbacks::Table(), this, option);
-    nghttp2_option_del(option);
-  }
-  const nghttp2_settings_entry settings[] = {
-      {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kAnswerWindowBytes},
-      {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kMaxHeaderBytes},
-  };
-  if (result != 0 ||
-      nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings, std::size(settings)) != 0 ||
-      !SubmitRequest()) {
+  session_ = NewClientSession(StreamCallbacks::Table(), this, kAnswerWindowBytes);
+  if (session_ == nullptr || !SubmitRequest()) {
     return Finish(Internal("HTTP/2: cannot begin a stream"));
   }
   FlushLocked();
 }
 
 bool StreamConnection::SubmitRequest() {
-  const std::string timeout = FormatTimeout(options_.timeout);
-  std::vector<std::string> encoded;
-  encoded.reserve(options_.metadata.size());  // Fields point into it.
-  std::vector<nghttp2_nv> fields = {
-      HeaderField(":method", "POST"),
-      HeaderField(":scheme", client_->tls != nullptr ? "https" : "http"),
-      HeaderField(":path", path_),
-      HeaderField(":authority", address_),
-      HeaderField("te", "trailers"),
-      HeaderField("content-type", "application/grpc"),
-      HeaderField("user-agent", "tikv-cpp")};
-  if (options_.timeout.count() > 0) fields.push_back(HeaderField("grpc-timeout", timeout));
-  for (const auto& [key, value] : options_.metadata) {
-    if (key.ends_with("-bin")) encoded.push_back(Base64Encode(value));
-    fields.push_back(HeaderField(key, key.ends_with("-bin") ? encoded.back() : value));
-  }
   nghttp2_data_provider provider{};
   provider.source.ptr = this;
   provider.read_callback = StreamCallbacks::Read;
-  stream_id_ =
-      nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(), &provider, nullptr);
+  stream_id_ = SubmitCall(session_, {client_->tls != nullptr, address_, path_, "tikv-cpp"},
+                          options_, provider);
   return stream_id_ > 0;
 }
 
@@ -171,19 +100,9 @@ void StreamConnection::Receive(std::string_view bytes) {
 }
 
 int StreamConnection::OnHeader(std::string_view name, std::string_view value) {
-  header_bytes_ += name.size() + value.size() + kHeaderOverhead;
-  if (header_bytes_ > 2 * kMaxHeaderBytes) {  // Headers and trailers.
+  if (!response_.Add(name, value)) {
     Finish(ResourceExhausted("{}: the response headers are too large", address_));
     return NGHTTP2_ERR_CALLBACK_FAILURE;
-  }
-  if (name == ":status") {
-    http_status_ = ParseDecimal<int>(value).value_or(-1);
-  } else if (name == "content-type") {
-    is_grpc_ = value.starts_with("application/grpc");
-  } else if (name == "grpc-status") {
-    grpc_status_ = ParseDecimal<int>(value).value_or(-1);
-  } else if (name == "grpc-message") {
-    grpc_message_ = DecodeMessage(value);
   }
   return 0;
 }
@@ -218,7 +137,7 @@ void StreamConnection::OnGoAway(const nghttp2_goaway& frame) {
 
 void StreamConnection::OnData(std::string_view bytes) {
   unconsumed_ += bytes.size();
-  if (end_.has_value() || http_status_ != 200 || !is_grpc_) {
+  if (end_.has_value() || !response_.has_messages()) {
     return Consumed(std::exchange(unconsumed_, 0));
   }
   std::vector<std::string> messages;
@@ -254,23 +173,7 @@ void StreamConnection::Consumed(size_t bytes) {
 void StreamConnection::OnStreamClosed(uint32_t error_code) { Finish(Outcome(error_code)); }
 
 absl::Status StreamConnection::Outcome(uint32_t error_code) const {
-  if (grpc_status_.has_value()) {
-    const int code = *grpc_status_ >= 0 && *grpc_status_ <= 16 ? *grpc_status_ : 2;
-    if (code == 0 && !reader_.AtBoundary()) {
-      return Internal("{}: the response ends within a message", address_);
-    }
-    if (code == 0) return absl::OkStatus();
-    return absl::Status(static_cast<absl::StatusCode>(code), grpc_message_);
-  }
-  if (error_code != NGHTTP2_NO_ERROR) {
-    return absl::Status(OfReset(error_code), fmt::format("{}: the stream was reset: {}", address_,
-                                                         nghttp2_http2_strerror(error_code)));
-  }
-  if (http_status_ != 0 && http_status_ != 200) {
-    return absl::Status(OfHttp(http_status_),
-                        fmt::format("{}: HTTP status {}", address_, http_status_));
-  }
-  return Unknown("{}: the stream ended without a gRPC status", address_);
+  return response_.Outcome(address_, error_code, reader_.AtBoundary());
 }
 
 }  // namespace tikv::rpc

@@ -1,4 +1,4 @@
-// Our channel against our server: gRPC C core as the client stack.
+// Both kinds of channels against our server.
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -9,6 +9,7 @@
 #include "lib/base/status.h"
 #include "lib/base/testing_ports.h"
 #include "lib/env/executor.h"
+#include "lib/rpc/client/pool.h"
 #include "lib/rpc/testing/fixtures.h"
 
 namespace tikv::rpc {
@@ -16,8 +17,14 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class ChannelTest : public ::testing::Test {
+// The parameter says whether the channels are on gRPC C++.
+class ChannelTest : public ::testing::TestWithParam<bool> {
  protected:
+  std::unique_ptr<ChannelPool> NewPool(const ChannelPoolOptions& options = {}) {
+    if (GetParam()) return std::make_unique<GrpcChannelPool>(options);
+    return std::make_unique<Http2ChannelPool>(options, &executor_);
+  }
+
   void Serve(ServerOptions options = {}) {
     server_ = std::make_unique<Server>(options);
     server_->RegisterUnary("/t.T/Echo", [](UnaryCall& call, RawResponder responder) {
@@ -61,7 +68,7 @@ class ChannelTest : public ::testing::Test {
     auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
     address_ = fmt::format("127.0.0.1:{}", *port);
-    channel_ = pool_.Get(address_);
+    channel_ = pool_->Get(address_);
   }
   virtual void RegisterMore() {}
 
@@ -74,12 +81,13 @@ class ChannelTest : public ::testing::Test {
   std::mutex mutex_;
   std::vector<RawResponder> held_;
   std::unique_ptr<Server> server_;
-  GrpcChannelPool pool_;
+  LoopExecutor executor_{"client"};
+  std::unique_ptr<ChannelPool> pool_ = NewPool();
   std::string address_;
   std::shared_ptr<Channel> channel_;
 };
 
-TEST_F(ChannelTest, UnaryOfManySizes) {
+TEST_P(ChannelTest, UnaryOfManySizes) {
   Serve();
   for (size_t size : {0, 1, 100, 16'000, 16'384, 70'000, 1'000'000, 5'000'000}) {
     std::string text(size, 'v');
@@ -91,7 +99,7 @@ TEST_F(ChannelTest, UnaryOfManySizes) {
   EXPECT_EQ(server_->stats().output_bytes, 0u);
 }
 
-TEST_F(ChannelTest, AMethodMayTakeLessThanItsServer) {
+TEST_P(ChannelTest, AMethodMayTakeLessThanItsServer) {
   Serve();
   EXPECT_TRUE(Call("/t.T/Small", std::string(1000, 'v')).ok());
   EXPECT_TRUE(absl::IsResourceExhausted(Call("/t.T/Small", std::string(1001, 'v')).status()));
@@ -99,7 +107,7 @@ TEST_F(ChannelTest, AMethodMayTakeLessThanItsServer) {
   EXPECT_EQ(server_->stats().message_limit, 1u);
 }
 
-TEST_F(ChannelTest, ErrorsKeepCodeAndText) {
+TEST_P(ChannelTest, ErrorsKeepCodeAndText) {
   Serve();
   EXPECT_EQ(Call("/t.T/Fail", "key").status(), NotFound("no key: 100%\n"));
   EXPECT_TRUE(absl::IsUnimplemented(Call("/t.T/Nothing", "").status()));
@@ -108,12 +116,12 @@ TEST_F(ChannelTest, ErrorsKeepCodeAndText) {
   EXPECT_EQ(server_->stats().dropped_responders, 1u);
 }
 
-TEST_F(ChannelTest, AnswersFromAnotherThread) {
+TEST_P(ChannelTest, AnswersFromAnotherThread) {
   Serve();
   for (int i = 0; i < 50; ++i) EXPECT_EQ(*Call("/t.T/Later", "x"), "x");
 }
 
-TEST_F(ChannelTest, MetadataTextAndBytes) {
+TEST_P(ChannelTest, MetadataTextAndBytes) {
   Serve();
   std::string bytes("\0\xff\1", 3);
   auto reply = channel_->UnaryAndWait("/t.T/Meta", "",
@@ -121,7 +129,7 @@ TEST_F(ChannelTest, MetadataTextAndBytes) {
   EXPECT_EQ(*reply, "hello|" + bytes + "|127.0.0.1:");
 }
 
-TEST_F(ChannelTest, DeadlineReachesBothSides) {
+TEST_P(ChannelTest, DeadlineReachesBothSides) {
   Serve();
   // A deadline may pass before the call has reached the server.
   for (milliseconds timeout(1); !holding_.WaitFor(milliseconds(0)); timeout *= 2) {
@@ -133,7 +141,7 @@ TEST_F(ChannelTest, DeadlineReachesBothSides) {
   held_[0].Reply("too late");  // Harmless.
 }
 
-TEST_F(ChannelTest, CancelReachesTheHandler) {
+TEST_P(ChannelTest, CancelReachesTheHandler) {
   Serve();
   Awaited<absl::Status> done;
   auto call = channel_->Unary("/t.T/Hold", "", {},
@@ -144,7 +152,7 @@ TEST_F(ChannelTest, CancelReachesTheHandler) {
   EXPECT_TRUE(cancelled_.Get());
 }
 
-TEST_F(ChannelTest, ManyAtOnceFromManyThreads) {
+TEST_P(ChannelTest, ManyAtOnceFromManyThreads) {
   Serve();
   std::vector<std::thread> threads;
   std::atomic<int> good{0};
@@ -161,7 +169,7 @@ TEST_F(ChannelTest, ManyAtOnceFromManyThreads) {
   EXPECT_EQ(good, 1600);
 }
 
-TEST_F(ChannelTest, BidirectionalStream) {
+TEST_P(ChannelTest, BidirectionalStream) {
   Serve();
   StreamLog log;
   auto stream = channel_->OpenStream("/t.T/EchoStream", {}, log.NewHandler());
@@ -194,7 +202,7 @@ class OvertakeTest : public ChannelTest {
   }
 };
 
-TEST_F(OvertakeTest, NothingOvertakesMessagesOfAnotherThread) {
+TEST_P(OvertakeTest, NothingOvertakesMessagesOfAnotherThread) {
   Serve();
   StreamLog log;
   auto stream = channel_->OpenStream("/t.T/Overtake", {}, log.NewHandler());
@@ -237,7 +245,7 @@ class PauseTest : public ChannelTest {
   Awaited<absl::Status> closed_;
 };
 
-TEST_F(PauseTest, PausedStreamHoldsItsClientBack) {
+TEST_P(PauseTest, PausedStreamHoldsItsClientBack) {
   Serve();
   StreamLog log;
   auto stream = channel_->OpenStream("/t.T/Paused", {}, log.NewHandler());
@@ -258,7 +266,7 @@ TEST_F(PauseTest, PausedStreamHoldsItsClientBack) {
   EXPECT_EQ(server_->stats().unfinished_bytes, 0u);
 }
 
-TEST_F(PauseTest, OnDrainedComesAfterAllOutput) {
+TEST_P(PauseTest, OnDrainedComesAfterAllOutput) {
   Serve();
   StreamLog log;
   auto stream = channel_->OpenStream("/t.T/Big", {}, log.NewHandler());
@@ -270,7 +278,7 @@ TEST_F(PauseTest, OnDrainedComesAfterAllOutput) {
   EXPECT_FALSE(stream_.Get().Send("late"));
 }
 
-TEST_F(PauseTest, OutputBoundCutsTheStream) {
+TEST_P(PauseTest, OutputBoundCutsTheStream) {
   ServerOptions options;
   options.limits.max_output_bytes_per_stream = 8 << 20;
   Serve(options);
@@ -282,7 +290,7 @@ TEST_F(PauseTest, OutputBoundCutsTheStream) {
   EXPECT_EQ(server_->stats().output_limit, 1u);
 }
 
-TEST_F(ChannelTest, NonHttp2ConnectionsAreHandedOver) {
+TEST_P(ChannelTest, NonHttp2ConnectionsAreHandedOver) {
   Server server({});
   Awaited<std::string> bytes;
   server.SetHttpHandler([&](HandedOver given) {
@@ -303,7 +311,7 @@ TEST_F(ChannelTest, NonHttp2ConnectionsAreHandedOver) {
   close(fd);
 }
 
-TEST_F(ChannelTest, StopEndsStreamsAndCalls) {
+TEST_P(ChannelTest, StopEndsStreamsAndCalls) {
   Serve();
   StreamLog log;
   auto stream = channel_->OpenStream("/t.T/EchoStream", {}, log.NewHandler());
@@ -319,7 +327,7 @@ TEST_F(ChannelTest, StopEndsStreamsAndCalls) {
   EXPECT_TRUE(cancelled_.Get());
 }
 
-TEST_F(ChannelTest, DrainLetsCallsFinish) {
+TEST_P(ChannelTest, DrainLetsCallsFinish) {
   Serve();
   Awaited<absl::StatusOr<std::string>> done;
   channel_->Unary("/t.T/Hold", "", {},
@@ -337,7 +345,7 @@ TEST_F(ChannelTest, DrainLetsCallsFinish) {
   EXPECT_EQ(server_->stats().connections, 0u);
 }
 
-TEST_F(ChannelTest, ReconnectsToARestartedServer) {
+TEST_P(ChannelTest, ReconnectsToARestartedServer) {
   Serve();
   EXPECT_TRUE(Call("/t.T/Echo", "a").ok());
   std::string address = address_;
@@ -347,19 +355,20 @@ TEST_F(ChannelTest, ReconnectsToARestartedServer) {
   again.RegisterUnary("/t.T/Echo",
                       [](UnaryCall& call, RawResponder r) { r.Reply(call.TakeRequest()); });
   ASSERT_TRUE(again.Listen(address).ok());
-  auto reply = channel_->UnaryAndWait("/t.T/Echo", "c",
-                                      {.timeout = milliseconds(10'000), .wait_for_ready = true});
+  auto reply = channel_->UnaryAndWait(
+      "/t.T/Echo", "c", {.timeout = milliseconds(10'000), .wait_for_ready = GetParam()});
+  while (!GetParam() && absl::IsUnavailable(reply.status())) reply = Call("/t.T/Echo", "c");
   EXPECT_TRUE(reply.ok()) << reply.status();
 }
 
-TEST_F(ChannelTest, ClosingThePoolEndsWhatIsUnderWay) {
+TEST_P(ChannelTest, ClosingThePoolEndsWhatIsUnderWay) {
   Serve();
   Awaited<absl::Status> done;
   StreamLog log;
   std::shared_ptr<ClientStream> stream;
   {
-    GrpcChannelPool pool;
-    auto channel = pool.Get(address_);
+    const std::unique_ptr<ChannelPool> pool = NewPool();
+    auto channel = pool->Get(address_);
     stream = channel->OpenStream("/t.T/EchoStream", {}, log.NewHandler());
     channel->Unary("/t.T/Hold", "", {},
                    [&](absl::StatusOr<std::string> r) { done.Set(r.status()); });
@@ -371,7 +380,7 @@ TEST_F(ChannelTest, ClosingThePoolEndsWhatIsUnderWay) {
 }
 
 // A server stops its strands before it destroys its pool, and a message may arrive in between.
-TEST_F(ChannelTest, ThePoolClosesAfterAStoppedRunnerDroppedAMessage) {
+TEST_P(ChannelTest, ThePoolClosesAfterAStoppedRunnerDroppedAMessage) {
   struct StoppedRunner final : TaskRunner {
     void Post(Task) override { posted.Set(true); }
     bool TryPost(Task&&) override { return false; }
@@ -381,14 +390,14 @@ TEST_F(ChannelTest, ThePoolClosesAfterAStoppedRunnerDroppedAMessage) {
   StreamLog log;
   std::shared_ptr<ClientStream> stream;
   {
-    GrpcChannelPool pool;
-    stream = pool.Get(address_)->OpenStream("/t.T/Greet", {.runner = &runner}, log.NewHandler());
+    const std::unique_ptr<ChannelPool> pool = NewPool();
+    stream = pool->Get(address_)->OpenStream("/t.T/Greet", {.runner = &runner}, log.NewHandler());
     runner.posted.Get();
   }
   EXPECT_FALSE(stream->Send("x"));
 }
 
-TEST_F(ChannelTest, TakenAddressIsNamed) {
+TEST_P(ChannelTest, TakenAddressIsNamed) {
   Serve();
   Server other({});
   absl::Status s = other.Listen(address_).status();
@@ -396,6 +405,53 @@ TEST_F(ChannelTest, TakenAddressIsNamed) {
   EXPECT_NE(tikv::Message(s).find(address_), std::string_view::npos);
   EXPECT_TRUE(absl::IsInvalidArgument(other.Listen("nonsense").status()));
 }
+
+TEST_P(PauseTest, ARunnerThatStandsStillHoldsTheServerBack) {
+  struct HeldRunner final : TaskRunner {
+    void Post(Task task) override {
+      ++posted;
+      thread.Post(std::move(task));
+    }
+    bool TryPost(Task&&) override { return false; }
+    std::atomic<int> posted{0};
+    LoopExecutor thread{"runner"};
+  } runner;
+  Awaited<bool> released;
+  runner.Post([&] { released.Get(); });
+  ServerOptions options;
+  options.limits.max_output_bytes_per_connection = 1 << 30;
+  Serve(options);
+  StreamLog log;
+  const auto stream = channel_->OpenStream("/t.T/Big", {.runner = &runner}, log.NewHandler());
+  stream->Send("go");
+  for (int i = 0; i < 200; ++i) EXPECT_TRUE(Call("/t.T/Echo", "other calls go on").ok());
+  EXPECT_LT(runner.posted, 8);
+  released.Set(true);
+  EXPECT_EQ(log.WaitClosed(), absl::OkStatus());
+  EXPECT_EQ(log.WaitForMessages(64).size(), 64u);
+  pool_.reset();
+  runner.thread.Join();
+}
+
+TEST_P(ChannelTest, KeepaliveEndsCallsToAServerThatHangs) {
+  Awaited<bool> released;
+  Server server({});
+  server.RegisterUnary("/t.T/Hang", [&](UnaryCall& call, RawResponder responder) {
+    if (!call.request().empty()) released.Get();
+    responder.Reply("");
+  });
+  const auto pool =
+      NewPool({.keepalive_interval = milliseconds(100), .keepalive_timeout = milliseconds(1'000)});
+  const auto channel =
+      pool->Get(fmt::format("localhost:{}", server.Listen(ReserveTestAddress()).value()));
+  EXPECT_TRUE(channel->UnaryAndWait("/t.T/Hang", "", {}).ok());
+  EXPECT_TRUE(absl::IsUnavailable(channel->UnaryAndWait("/t.T/Hang", "now", {}).status()));
+  released.Set(true);
+}
+
+INSTANTIATE_TEST_SUITE_P(Pools, ChannelTest, ::testing::Bool());
+INSTANTIATE_TEST_SUITE_P(Pools, OvertakeTest, ::testing::Bool());
+INSTANTIATE_TEST_SUITE_P(Pools, PauseTest, ::testing::Bool());
 
 }  // namespace
 }  // namespace tikv::rpc
