@@ -1,6 +1,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "lib/config/json_error.h"
 #include "lib/config/literal.h"
 
 namespace tikv::config {
@@ -78,7 +79,7 @@ std::string Text(const Json& json, int indent) {
 absl::StatusOr<Table> ParseJson(std::string_view text) {
   const auto json =
       nlohmann::json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded()) return InvalidArgument("not JSON");
+  if (json.is_discarded()) return InvalidArgument("not JSON: {}", FindJsonError(text).ToString());
   if (!json.is_object()) return InvalidArgument("not a JSON object");
   ASSIGN_OR_RETURN(Literal literal, FromJson(json, 0));
   return std::get<Table>(std::move(literal.value));

@@ -3,6 +3,7 @@
 #include <absl/strings/match.h>
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <iomanip>
 #include <sstream>
 
@@ -27,6 +28,10 @@ Role CompleteRole(Role role) {
 PlanOrError PlanKeys(Credentials keys) {
   if (keys.access_key.empty() != keys.secret_key.empty())
     return InvalidArgument("the AWS access key id and secret access key must be set together");
+  if (std::ranges::any_of(keys.access_key, [](char c) { return c < ' ' || c > '~'; }))
+    return InvalidArgument(
+        "the AWS access key id has a character that is not printable ASCII, such as a no-break "
+        "space");
   return keys.access_key.empty() ? CredentialPlan() : CredentialPlan{std::move(keys)};
 }
 

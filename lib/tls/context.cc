@@ -4,6 +4,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -53,7 +54,9 @@ absl::StatusOr<std::vector<Certificate>> ParseCertificates(const std::string& te
     *rewritten += Written([next](BIO* out) { PEM_write_bio_X509(out, next); });
   }
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-    return OpenSslError("it is damaged or incomplete");
+    const auto lines = std::count(text.begin(), text.end() - BIO_pending(in.get()) - 1, '\n') + 1;
+    return OpenSslError(fmt::format("it is damaged or incomplete: certificate {}, up to line {}",
+                                    all.size() + 1, lines));
   }
   ERR_clear_error();
   if (all.empty()) return InvalidArgument("it has no certificate in PEM format");

@@ -5,6 +5,7 @@
 
 #include "lib/access/authorizer.h"
 #include "lib/base/status.h"
+#include "lib/config/json_error.h"
 #include "lib/env/executor.h"
 #include "pd/core/json.h"
 
@@ -38,7 +39,7 @@ std::string GoJsonError(std::string_view body) {
   const size_t at = body.find_first_not_of(" \t\r\n");
   if (at == body.npos) return "unexpected end of JSON input";
   const bool opens = body[at] == '{' || body[at] == '[' || body[at] == '"';
-  if (opens) return "unexpected end of JSON input";
+  if (opens) return "invalid JSON at " + config::FindJsonError(body).ToString();
   return fmt::format("invalid character '{}' looking for beginning of value", body[at]);
 }
 

@@ -12,6 +12,22 @@ void EditRules(Api& api, const CallPtr& call, const char* success, RuleEdit edit
   api.cluster().rules().Change(edit, call->Then(success));
 }
 
+// " pd" would silently be another group than "pd".  One that exists can still be deleted.
+absl::Status CheckUnpadded(std::string_view id) {
+  for (const std::string_view space : {" ", "\t", "\n", "\r", "\u00A0"}) {
+    if (id.starts_with(space) || id.ends_with(space))
+      return InvalidRule(fmt::format("ID \"{}\" should not begin or end with white space", id));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RulePtr> ParseNewRule(const Json& json) {
+  ASSIGN_OR_RETURN(RulePtr rule, ParseRule(json, ""));
+  RETURN_IF_ERROR(CheckUnpadded(rule->group));
+  RETURN_IF_ERROR(CheckUnpadded(rule->id));
+  return rule;
+}
+
 // nullopt after a 400. Go clients send null for an empty list.
 std::optional<Json> RuleListBody(const CallPtr& call, std::string_view of) {
   constexpr size_t kMaxItems = 2 * RuleTable::kMaxRules;  // Enough to replace every rule.
@@ -25,7 +41,7 @@ std::optional<Json> RuleListBody(const CallPtr& call, std::string_view of) {
 void SetRuleList(Api& api, const CallPtr& call, const Json& list, const char* success) {
   std::vector<RulePtr> rules;
   for (const Json& item : list) {
-    absl::StatusOr<RulePtr> rule = ParseRule(item, "");
+    absl::StatusOr<RulePtr> rule = ParseNewRule(item);
     if (!rule.ok()) return call->Error(rule.status());
     rules.push_back(*std::move(rule));
   }
@@ -76,7 +92,7 @@ absl::StatusOr<RuleOperation> ParseRuleOperation(const Json& json) {
   // Taken for an empty prefix, it would delete the whole group.
   if (json.contains("id") && !json["id"].is_string()) return InvalidRule("id should be a string");
   if (action == "add") {
-    ASSIGN_OR_RETURN(op.add, ParseRule(json, ""));
+    ASSIGN_OR_RETURN(op.add, ParseNewRule(json));
   }
   return op;
 }
@@ -105,6 +121,7 @@ void SetGroup(Api& api, const CallPtr& call, Json& body) {
   RuleGroup settings;
   settings.configured = true;
   absl::Status valid = CheckGroupId(id);
+  valid.Update(CheckUnpadded(id));
   valid.Update(ParseGroupSettings(body, "", &settings));
   if (!valid.ok()) return call->Error(valid);
   EditRules(api, call, "Update rule group successfully.",
@@ -126,6 +143,7 @@ absl::StatusOr<RuleGroup> ParseBundle(const Json& json, const std::string& id) {
     }
   }
   RETURN_IF_ERROR(CheckGroupId(id));
+  RETURN_IF_ERROR(CheckUnpadded(id));
   RuleGroup group;
   RETURN_IF_ERROR(ParseGroupSettings(json, "group_", &group));
   // TiDB deletes the group of a dropped table by posting an empty bundle.
