@@ -98,18 +98,17 @@ void CommandTask::FindKeys() {
     return Fail(RegionError::ServerIsBusy("deadline is exceeded"));
   }
   memory_locks_ = storage_->memory_locks_.Copy(header_.region, {.lower = *sweep_from_});
-  deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, false,
-                             std::bind_front(&CommandTask::FindKeysIn, this),
-                             [self = shared_from_this()](Outcome found) {
-                               if (found.error) return self->Fail(std::move(found.error));
-                               if (found.declined) return self->FinishAfterPause();
-                               self->keys_.empty() ? self->Proceed() : self->LatchKeys();
-                             });
-}
-
-void CommandTask::FinishAfterPause() {
-  deps_.strand->PostAfter(std::chrono::milliseconds(100),
-                          [self = shared_from_this()] { self->command_->Finish(); });
+  deps_.reads->Read<Outcome>(
+      header_, ReadMode::kSnapshot, false, std::bind_front(&CommandTask::FindKeysIn, this),
+      [self = shared_from_this()](Outcome found) {
+        if (found.error) return self->Fail(std::move(found.error));
+        if (found.declined) {
+          self->deps_.strand->PostAfter(std::chrono::milliseconds(100),
+                                        [self] { self->command_->Finish(); });
+          return;
+        }
+        self->keys_.empty() ? self->Proceed() : self->LatchKeys();
+      });
 }
 
 CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {

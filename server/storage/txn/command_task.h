@@ -49,7 +49,6 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Begin();
   void PrepareDeletion();
   void FindKeys();
-  void FinishAfterPause();
   Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);
   void AwaitCommits();
   void LatchKeys();
