@@ -90,8 +90,8 @@ fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARG
 	@e2e/fuzz/run build/asan $(or $(FUZZ_SECONDS),$$(($(or $(MINUTES),10) * 60))) $(TARGET)
 
 bench: test-deps  ## benchmark against TiKV's figures (ARGS=--help for options)
-	@$(INSTALL) zstd
-	@$(call compile,$(BUILD),$(PROGRAMS) tikv_lock_counts tikv_slow_disk)
+	@$(INSTALL) python3-dev python3-venv zstd
+	@$(call compile,$(BUILD),$(PROGRAMS) c-load tikv_lock_counts tikv_slow_disk)
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench --bin build/$(BUILD)/bin $(ARGS)
 
@@ -114,7 +114,8 @@ chaos: test-deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SC
 	@$(call compile,$(BUILD),$(PROGRAMS) tikv_fault check-list-append)
 	@$(TOOLS) && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
-	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
+	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) \
+	  $(if $(WITH_PYTHON),--load txn --python "$$(e2e/bindings/environment) e2e/bindings/chaos_client.py") $(ARGS)
 
 lint: test-deps  ## check formatting and repository rules, and run the linters
 	@$(INSTALL) clang-format clang-tidy python3 python3-venv shellcheck
@@ -124,7 +125,7 @@ lint: test-deps  ## check formatting and repository rules, and run the linters
 
 fmt:  ## format the C++ sources in place
 	@$(INSTALL) clang-format
-	@git ls-files '*.cc' '*.h' | xargs clang-format -i
+	@git ls-files '*.c' '*.cc' '*.h' | xargs clang-format -i
 
 generate-docs: deps  ## rewrite the servers' settings references in docs/reference
 	@$(call compile,$(BUILD),tikv-server pd-server)
@@ -138,12 +139,26 @@ generate-charts:  ## rewrite the dashboards, the cluster chart's list of fields 
 	@deploy/grafana/render
 	@$(TOOLS) && go test -C e2e -count=1 ./k8s -run 'TestChartsKnowTheFields|TestChartsRender' -update
 
-install: programs operator  ## the programs and the C++ driver to PREFIX=/usr/local
-	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
-	@echo "Installed to $(PREFIX)."
+client:  ## build only the C library and the C++ driver
+	@$(INSTALL) client/deps.txt
+	@$(call compile,client,all)
 
-package:  ## a .deb and a tarball of the programs, in build/optimized/packages
+install-client: client  ## install those to PREFIX=/usr/local
+	@cmake --install build/client --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
+	@[ ! -w /etc/ld.so.cache ] || ldconfig
+	@echo "Installed the libraries to $(PREFIX)."
+
+wheel:  ## the Python package with all its libraries, in build/wheel
+	@$(INSTALL) client/deps.txt python3-dev python3-venv
+	@client/python/build-wheel
+
+install: programs operator install-client  ## the programs, the C library and the C++ driver to PREFIX=/usr/local
+	@cmake --install build/$(BUILD) --component programs --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
+	@echo "Installed the programs to $(PREFIX)."
+
+package:  ## a .deb and a tarball of the programs and libraries, in build/optimized/packages
 	@$(MAKE) --no-print-directory programs operator BUILD=$(BUILD)
+	@$(call compile,$(if $(filter optimized,$(BUILD)),client,$(BUILD)),libtikv)
 	@$(INSTALL) file
 	@cd build/$(BUILD) && cpack
 

@@ -17,6 +17,10 @@
 // Refusals come at once: PermissionDenied for a key outside the certificate's grant,
 // ResourceExhausted for a write over its storage quota, FailedPrecondition for a keyspace that is
 // not enabled.  If they begin during a call, an earlier attempt of it may have taken effect.
+// CauseOf (errors.h) tells all of these apart.
+//
+// A client belongs to the process that has connected it.  In a child process its calls fail at once
+// with FailedPrecondition, and the child must connect again.
 #pragma once
 
 #include <absl/status/status.h>
@@ -32,6 +36,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/errors.h"
 #include "lib/base/callback.h"
 
 namespace tikv::client {
@@ -83,6 +88,9 @@ struct RawOptions {
 };
 
 using KeyValue = std::pair<std::string, std::string>;
+
+// The `end` of the range of all keys that begin with `prefix`.
+std::string EndOfPrefix(std::string_view prefix);
 
 // What CompareAndSwap found and did.
 struct SwapResult {

@@ -16,7 +16,8 @@
 // that nothing was committed, with one exception: TxnError::kUndetermined.
 //
 // Refusals because of rights, quotas and keyspace states have the codes that raw_client.h lists.
-// They count as TxnError::kOther, and are not retried.
+// They count as TxnError::kOther, and are not retried; CauseOf (errors.h) tells them from each
+// other and from timeouts.  What raw_client.h says about fork holds here too.
 #pragma once
 
 #include <absl/status/status.h>
@@ -36,8 +37,8 @@
 namespace tikv::client {
 
 class AsyncSnapshot;
-class AsyncTxn;
 class TxnRuntime;
+class TxnSession;
 
 // What a status from this API means.  The comments give its absl::StatusCode.
 enum class TxnError {
@@ -67,6 +68,22 @@ enum class CommitMode {
   kOnePhase,  // One request and no locks, if also all writes fit 64 KiB and one region.
 };
 
+// Stops transactions from another thread.  Thread-safe, but not for signal handlers.
+class Cancellation {
+ public:
+  Cancellation();
+  ~Cancellation();
+
+  // Acts like TxnOptions::deadline, but with the code Cancelled.  It cannot be undone: transactions
+  // that name this object no longer begin.
+  void Cancel();
+
+ private:
+  friend class TxnClient;
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
 // How one transaction locks and commits.
 struct TxnOptions {
   // GetForUpdate and LockKeys take locks at once and wait for other holders.  Otherwise
@@ -91,10 +108,25 @@ struct TxnOptions {
   std::chrono::milliseconds retry_timeout{60'000};
   // Overrides the client's replicas.follower_reads.  Pessimistic locks always go to the leader.
   std::optional<bool> follower_reads = std::nullopt;
+  // Optimistic only: Commit fails with kWriteConflict if a key that was read has changed, or has
+  // been checked by another commit.  That covers absent keys of gets, but not keys that others add
+  // to a scanned range.  A transaction that only reads checks nothing.
+  bool check_reads = false;
+  // For the whole transaction, and in Run for all attempts together.  When it passes, the call
+  // under way returns at once with DeadlineExceeded, as do all later ones, and the transaction is
+  // rolled back.  A commit that may have reached a store ends with kUndetermined instead.
+  std::optional<std::chrono::steady_clock::time_point> deadline = std::nullopt;
+  // Must outlive the call of Begin or Run.
+  Cancellation* cancellation = nullptr;
 };
 
 // The keys of [start, end).  An empty `end` is the end of the key space.
 struct ScanOptions {
+  // The keys that begin with `prefix`.
+  static ScanOptions Prefix(std::string_view prefix) {
+    return {std::string(prefix), EndOfPrefix(prefix)};
+  }
+
   std::string start;
   std::string end;
   bool reverse = false;   // From the last key to the first.
@@ -131,17 +163,22 @@ class Iterator {
   // REQUIRES: the last Next returned true.
   const std::string& key() const { return page_[next_ - 1].first; }
   const std::string& value() const { return page_[next_ - 1].second; }
-  const absl::Status& status() const { return status_; }
+  // An error that nobody has asked for here makes the transaction's commit fail with it.
+  const absl::Status& status() const;
 
  private:
   friend class Snapshot;
   friend class Transaction;
   using ReadPage =
       std::function<absl::StatusOr<std::vector<KeyValue>>(const ScanOptions&, uint32_t)>;
-  Iterator(ReadPage read, ScanOptions range) : read_(std::move(read)), left_(std::move(range)) {}
+  using Errors = std::vector<absl::Status>;
+  Iterator(ReadPage read, ScanOptions range, std::shared_ptr<Errors> unseen = nullptr)
+      : read_(std::move(read)), left_(std::move(range)), unseen_(std::move(unseen)) {}
 
   ReadPage read_;
   ScanOptions left_;
+  std::shared_ptr<Errors> unseen_;  // Of its transaction.
+  size_t error_index_ = 0;
   bool more_ = true;
   std::vector<KeyValue> page_;
   size_t next_ = 0;
@@ -211,14 +248,16 @@ class Transaction {
 
  private:
   friend class TxnClient;
-  Transaction(std::shared_ptr<TxnRuntime> runtime, std::shared_ptr<AsyncTxn> txn,
+  Transaction(std::shared_ptr<TxnRuntime> runtime, std::shared_ptr<TxnSession> session,
               const TxnOptions& options);
-  absl::Status FlushIfFull();
+  absl::Status FlushIfFull(const absl::StatusOr<uint64_t>& buffered_bytes);
   void Discard();
 
   std::shared_ptr<TxnRuntime> runtime_;
-  std::shared_ptr<AsyncTxn> txn_;
+  std::shared_ptr<TxnSession> session_;
   uint64_t flush_bytes_;
+  std::shared_ptr<Iterator::Errors> unseen_errors_;  // Null before the first iterator.
+  uint64_t commit_ts_ = 0;
 };
 
 // Thread-safe; one per process and keyspace is enough.  Its transactions, snapshots and iterators
@@ -239,6 +278,9 @@ class TxnClient {
   // included.  If the function itself calls Commit or Rollback, Run just returns its status.
   absl::Status Run(const std::function<absl::Status(Transaction&)>& function,
                    const TxnOptions& options = {});
+  // As Run, and returns what Commit has returned.
+  absl::StatusOr<uint64_t> RunForTimestamp(
+      const std::function<absl::Status(Transaction&)>& function, const TxnOptions& options = {});
 
   // A new timestamp from PD: milliseconds since 1970, shifted left by 18 bits, plus a counter.
   absl::StatusOr<uint64_t> CurrentTimestamp();
@@ -254,6 +296,8 @@ class TxnClient {
   absl::StatusOr<Snapshot> GetStaleSnapshot(std::chrono::milliseconds staleness);
 
  private:
+  absl::StatusOr<Transaction> BeginAfter(std::chrono::nanoseconds pause, const TxnOptions& options);
+
   std::shared_ptr<TxnRuntime> runtime_;
 };
 

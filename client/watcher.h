@@ -138,6 +138,10 @@ class Watcher {
   //   ResourceExhausted   the waiting rows exceed `spill_bytes`, or the disk is full
   //   others              the spill files failed, or a server broke the protocol
   absl::StatusOr<std::vector<WatchEvent>> Next(std::chrono::milliseconds timeout);
+  // For event loops: runs `ready` once Next has something to return, on the watch's thread, which
+  // it must not block.  It replaces an earlier one that has not run.  For `gc_hold`, it counts as a
+  // call of Next.
+  void WhenReady(Task ready);
 
   // What holds the watch back, as a sentence for people; empty if nothing does.
   std::string Obstacle();

@@ -1,5 +1,6 @@
 # The component `programs`: the servers, tikv-ctl, kubectl-tikv, systemd units and shell completion.
-# `make install` installs it along with the C++ driver (client/package); `make package` makes a .deb and a tarball of it.
+# `make install` installs it along with the component `client` (client/package); `make package` makes a .deb and a
+# tarball of both.
 include(GNUInstallDirs)
 set(programs tikv-server pd-server tikv-ctl)
 install(TARGETS ${programs} COMPONENT programs)
@@ -28,13 +29,20 @@ cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID)
 list(JOIN system "" system)
 set(CPACK_PACKAGE_FILE_NAME tikv-cpp-${PROJECT_VERSION}-${system}-${CMAKE_SYSTEM_PROCESSOR})
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Distributed transactional key-value store that speaks the TiKV protocol")
-set(CPACK_PACKAGE_DESCRIPTION "The store (tikv-server), the placement driver (pd-server), tikv-ctl and kubectl-tikv.")
+set(CPACK_PACKAGE_DESCRIPTION "The store (tikv-server), the placement driver (pd-server), tikv-ctl, kubectl-tikv,
+the C library and the C++ driver.")
 set(CPACK_PACKAGE_CONTACT "The tikv-cpp maintainers")
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
-set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/")
+set(libraries ${CMAKE_BINARY_DIR})
+if(TIKV_PGO)  # Its own cannot be installed.
+  set(libraries ${CMAKE_SOURCE_DIR}/build/client)
+endif()
+set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/" "${libraries};${PROJECT_NAME};client;/")
 set(CPACK_STRIP_FILES OFF)  # Profiles and crash reports name functions.
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, tzdata")  # For S3 over HTTPS, and the time zones of SQL requests.
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libabsl-dev, libfmt-dev, libnghttp2-dev, libprotobuf-dev, libssl-dev")  # For C++.
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)  # Which also runs ldconfig.
 include(CPack)

@@ -3,7 +3,6 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
-set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 if(NOT CMAKE_BUILD_TYPE)
@@ -35,6 +34,10 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # For all: gRPC's target brings it, and a precompiled header is only used where flags agree.
 add_compile_options(-pthread)
 add_link_options(-pthread)
+
+# The driver is linked into shared libraries.  The flag is set for all targets because they share precompiled
+# headers.  Link-time optimisation drops it for the programs that ship.
+add_compile_options(-fPIC)
 
 add_compile_options(-fsigned-char)  # arm64 then handles bytes as the tested x86-64 does.
 

@@ -23,6 +23,7 @@ constexpr std::pair<std::string_view, Reason> kReasonsByName[] = {
     {"TooManyKeys", Reasons::REQUEST_TOO_LARGE},
     {"ApiVersionNotMatched", Reasons::WRONG_API_VERSION},
     {"InvalidKeyMode", Reasons::WRONG_KEY_MODE},
+    {"ReadOnly", Reasons::READ_ONLY},
     {"OutcomeUnknown", Reasons::OUTCOME_UNKNOWN}};
 
 Reason ReasonOfLegacyText(std::string_view text) {

@@ -2,8 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/admin/typed_key.h"
 #include "client/ctl/cluster_status.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 #include "lib/base/bytes.h"
 #include "lib/base/percent.h"
 #include "lib/base/status.h"
@@ -18,6 +19,9 @@ using nlohmann::json;
 absl::StatusOr<json> EncodedPrefixes(const std::vector<std::string>& typed) {
   json prefixes = json::array();
   for (const std::string& prefix : typed) {
+    if (LooksPrinted(prefix))
+      return InvalidArgument(
+          "the prefix \"{}\" is ambiguous: write a byte as %NN, and a backslash as %5C", prefix);
     for (size_t i = 0; i < prefix.size(); ++i) {
       if (prefix[i] != '%' || Unhex(prefix.substr(i + 1, 2)).value_or("").size() == 1) continue;
       return InvalidArgument("the prefix \"{}\" is malformed: write a percent sign as %25",

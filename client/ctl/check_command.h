@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "client/admin/pd_api.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 #include "lib/rpc/channel.h"
 
 namespace tikv::client {

@@ -1,6 +1,8 @@
 #include "client/ctl/command_line.h"
 
 #include <absl/strings/str_split.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -100,6 +102,14 @@ absl::StatusOr<std::shared_ptr<TxnRuntime>> Common::ConnectForTxn(
   auto runtime = TxnRuntime::Connect(options);
   if (!runtime.ok()) return Explain(runtime.status());
   return runtime;
+}
+
+bool ErrorsMixWithOutput() {
+  struct stat output {
+  }, errors{};
+  return isatty(STDERR_FILENO) == 0 && fstat(STDOUT_FILENO, &output) == 0 &&
+         fstat(STDERR_FILENO, &errors) == 0 && output.st_dev == errors.st_dev &&
+         output.st_ino == errors.st_ino;
 }
 
 absl::Status Print(const absl::StatusOr<std::string>& text) {

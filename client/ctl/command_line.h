@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 #include "client/raw_client.h"
 #include "client/txn_client.h"
 #include "lib/http/client.h"
@@ -45,6 +45,8 @@ struct Common {
   absl::StatusOr<std::shared_ptr<TxnRuntime>> ConnectForTxn(const std::string& keyspace) const;
 };
 
+// Whether standard error goes to the same file or pipe as the output, which a note would spoil.
+bool ErrorsMixWithOutput();
 absl::Status Print(const absl::StatusOr<std::string>& text);
 // An output that is not `done` gives an error without a message: all has been said.
 absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json);

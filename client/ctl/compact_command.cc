@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/raw_command.h"
+#include "client/admin/typed_key.h"
+#include "client/ctl/data_format.h"
 #include "client/driver/raw_codec.h"
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
@@ -16,10 +17,9 @@ namespace {
 
 absl::StatusOr<std::string> BoundOf(const CompactCommand& command, const std::string& typed,
                                     bool is_end) {
-  std::optional<std::string> key = command.hex ? Unhex(typed) : typed;
-  if (!key) return InvalidArgument("\"{}\" is not hex", typed);
+  ASSIGN_OR_RETURN(const std::string key, ParseTypedKey(typed, command.hex));
   const RawCodec codec(command.api, command.keyspace.value_or(0));
-  std::string wire = is_end ? codec.RangeEnd(*key) : codec.Key(*key);
+  std::string wire = is_end ? codec.RangeEnd(key) : codec.Key(key);
   if (!command.txn) return codec.ToPd(wire);
   if (command.api == ApiVersion::kV2) wire[0] = 'x';  // The keyspace's transactional half.
   return wire.empty() ? wire : EncodeMemcomparable(wire);

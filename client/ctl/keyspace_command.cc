@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/cluster_status.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 

@@ -92,7 +92,7 @@ absl::StatusOr<std::string> ResolveOldTransaction(const PdApi& pd, const DataFor
   constexpr int kMaxFailedPolls = 60;
   json request = {{"start_ts", std::to_string(start_ts)}};
   if (primary) {
-    ASSIGN_OR_RETURN(const std::string key, format.Parse(*primary));
+    ASSIGN_OR_RETURN(const std::string key, format.ParseValue(*primary));
     request["primary"] = Hex(key);
     // The listing escapes bytes that cannot be typed.
     ASSIGN_OR_RETURN(const json listing, pd.Read(kOldLocksPath));

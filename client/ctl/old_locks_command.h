@@ -8,7 +8,7 @@
 #include <string>
 
 #include "client/admin/pd_api.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 
 namespace tikv::client {
 

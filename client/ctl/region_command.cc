@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/typed_key.h"
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/data_format.h"
 #include "client/ctl/keyspace_command.h"
-#include "client/ctl/raw_command.h"
 #include "client/driver/raw_codec.h"
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
@@ -83,12 +84,11 @@ absl::StatusOr<std::optional<uint32_t>> KeyspaceIdFor(const PdApi& pd, const Reg
 
 // The command's key as PD knows it, in hex.
 absl::StatusOr<std::string> RegionKeyOf(const PdApi& pd, const RegionCommand& c) {
-  const std::optional<std::string> key = c.hex ? Unhex(c.key) : c.key;
-  if (!key) return InvalidArgument("\"{}\" is not hex", c.key);
+  ASSIGN_OR_RETURN(const std::string key, ParseTypedKey(c.key, c.hex));
   ASSIGN_OR_RETURN(const std::optional<uint32_t> keyspace, KeyspaceIdFor(pd, c));
   const RawCodec raw(keyspace ? ApiVersion::kV2 : c.api, keyspace.value_or(0));
   const KeyCodec codec = c.txn ? KeyCodec::ForTransactions(keyspace) : KeyCodec(raw);
-  return Hex(codec.ToPd(codec.Key(*key)));
+  return Hex(codec.ToPd(codec.Key(key)));
 }
 
 absl::StatusOr<json> RegionAtKey(const PdApi& pd, const std::string& hex) {

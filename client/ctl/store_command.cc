@@ -4,7 +4,7 @@
 #include <random>
 
 #include "client/ctl/cluster_status.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 #include "lib/env/posix/threads.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/admin/pd_api.h"
-#include "client/ctl/raw_command.h"
+#include "client/ctl/data_format.h"
 
 namespace tikv::client {
 

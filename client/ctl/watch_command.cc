@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/typed_key.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 
@@ -99,9 +100,7 @@ absl::StatusOr<std::unique_ptr<Watcher>> OpenWatch(const Common& common, const W
   WatchOptions options = c.options;
   if (!c.prefix.empty()) options.start = c.prefix;
   for (std::string* key : {&options.start, &options.end}) {
-    std::optional<std::string> bytes = c.hex ? Unhex(*key) : *key;
-    if (!bytes) return InvalidArgument("\"{}\" is not hex", *key);
-    *key = *std::move(bytes);
+    ASSIGN_OR_RETURN(*key, ParseTypedKey(*key, c.hex));
   }
   if (!c.prefix.empty()) options.end = PrefixEnd(options.start);
   if (c.raw) return Watcher::OpenRaw(common.ForRaw(c.keyspace), options.start, options.end);
@@ -138,6 +137,7 @@ absl::Status PrintWatch(Watcher* watcher, const WatchCommand& command) {
     for (const WatchEvent& event : events) lines += FormatWatchEvent(event, command);
     if (std::fwrite(lines.data(), 1, lines.size(), stdout) != lines.size() ||
         std::fflush(stdout) != 0) {
+      std::clearerr(stdout);  // It is dealt with.
       return errno == EPIPE ? absl::OkStatus() : ErrnoStatus(errno, "write", "standard output");
     }
   }

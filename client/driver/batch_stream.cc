@@ -50,18 +50,25 @@ void BatchStream::OpenLocked() {
 // A refused message stays unanswered; its commands end with the stream or their deadline.
 void BatchStream::FlushLocked() {
   if (queued_.requests_size() == 0 || stream_ == nullptr) return;
-  tikvpb::BatchCommandsRequest message;
-  if (queued_.requests_size() <= kMaxPerMessage) {
-    message.Swap(&queued_);
-  } else {
-    for (int i = 0; i < kMaxPerMessage; ++i) {
-      message.add_requests()->Swap(queued_.mutable_requests(i));
-      message.add_request_ids(queued_.request_ids(i));
-    }
-    queued_.mutable_requests()->DeleteSubrange(0, kMaxPerMessage);
-    queued_.mutable_request_ids()->ExtractSubrange(0, kMaxPerMessage, nullptr);
-  }
   writing_ = true;
+  if (queued_.requests_size() <= kMaxPerMessage && queued_.ByteSizeLong() <= kMessageBytes) {
+    std::string bytes(queued_.GetCachedSize(), '\0');
+    queued_.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes.data()));
+    queued_.Clear();
+    stream_->Send(std::move(bytes));
+    return;
+  }
+  tikvpb::BatchCommandsRequest message;
+  int count = 0;
+  for (size_t bytes = 0;
+       count < std::min(kMaxPerMessage, queued_.requests_size()) && bytes < kMessageBytes;
+       ++count) {
+    bytes += queued_.requests(count).ByteSizeLong();
+    message.add_requests()->Swap(queued_.mutable_requests(count));
+    message.add_request_ids(queued_.request_ids(count));
+  }
+  queued_.mutable_requests()->DeleteSubrange(0, count);
+  queued_.mutable_request_ids()->ExtractSubrange(0, count, nullptr);
   stream_->Send(message.SerializeAsString());
 }
 

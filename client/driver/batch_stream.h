@@ -39,6 +39,7 @@ class BatchStream : public std::enable_shared_from_this<BatchStream> {
   class Handler;
 
   static constexpr int kMaxPerMessage = 256;
+  static constexpr size_t kMessageBytes = 4 << 20;  // Only its last command goes beyond that.
 
   void OnMessage(uint64_t generation, std::string_view message);
   void OnClosed(uint64_t generation, const absl::Status& status);

@@ -26,13 +26,17 @@ class FanOut : public std::enable_shared_from_this<FanOut<Traits>> {
   using Result = Callback<absl::StatusOr<Output>>;
 
   // `base`: the request without its items.
-  FanOut(DriverContext* driver, MonotonicTime deadline, Request base, Result done)
-      : driver_(driver), deadline_(deadline), base_(std::move(base)), done_(std::move(done)) {}
+  FanOut(DriverContext* driver, CallDeadline deadline, Request base, Result done)
+      : driver_(driver),
+        deadline_(std::move(deadline)),
+        base_(std::move(base)),
+        done_(std::move(done)) {}
 
   // `items`: sorted by key.
   void Start(Items items) {
     if (items.empty()) return done_.Give(Output());
-    Launch(std::move(items));
+    items_ = std::move(items);
+    Launch(NextWave());
   }
 
  private:
@@ -74,6 +78,18 @@ class FanOut : public std::enable_shared_from_this<FanOut<Traits>> {
     Items items_;
   };
 
+  // A large call proceeds in waves, which bounds the requests in flight and the depth of Launch.
+  Items NextWave() {
+    constexpr size_t kRequests = 64;
+    Items wave;
+    for (size_t bytes = 0; next_ < items_.size() && wave.size() < kRequests * kMaxItems &&
+                           bytes < kRequests * kMaxBytes;
+         ++next_) {
+      bytes += Traits::Size(wave.emplace_back(std::move(items_[next_])));
+    }
+    return wave;
+  }
+
   void Launch(Items items) {
     {
       std::lock_guard lock(mutex_);
@@ -94,13 +110,15 @@ class FanOut : public std::enable_shared_from_this<FanOut<Traits>> {
       if (--running_ > 0) return;
     }
     if (!status_.ok()) return done_.Give(status_);
-    done_.Give(std::move(output_));
+    next_ < items_.size() ? Launch(NextWave()) : done_.Give(std::move(output_));
   }
 
   DriverContext* driver_;
-  const MonotonicTime deadline_;
+  const CallDeadline deadline_;
   const Request base_;
   Owed<Output> done_;
+  Items items_;
+  size_t next_ = 0;  // The first item of the next wave.
 
   std::mutex mutex_;  // Guards what follows.
   int running_ = 0;

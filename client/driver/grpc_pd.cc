@@ -5,6 +5,7 @@
 #include "lib/base/status.h"
 #include "proto/keyspacepb.pb.h"
 #include "proto/pdpb.pb.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -24,8 +25,10 @@ absl::StatusOr<uint32_t> KeyspaceIdOf(const std::string& name,
   const std::string quoted = '"' + absl::CHexEscape(name.substr(0, 100)) + '"';
   if (!r.ok()) return Annotate(r.status(), fmt::format("cannot open keyspace {}", quoted));
   if (r->keyspace().state() != keyspacepb::ENABLED) {
-    return FailedPrecondition("keyspace {} is {}", quoted,
-                              keyspacepb::KeyspaceState_Name(r->keyspace().state()));
+    return protocol::WithReason(
+        protocol::Reasons::KEYSPACE_CLOSED,
+        FailedPrecondition("keyspace {} is {}", quoted,
+                           keyspacepb::KeyspaceState_Name(r->keyspace().state())));
   }
   if (r->keyspace().id() >> 24 != 0) {
     return Internal("PD sent the invalid keyspace id {}", r->keyspace().id());

@@ -12,27 +12,6 @@
 
 namespace tikv::client {
 
-// `options`, here and below: ClientOptions or TxnClientOptions.
-tls::Files TlsFilesOf(const auto& options) {
-  return {options.ca_path, options.cert_path, options.key_path};
-}
-
-// One pool for each connection to a store.
-std::vector<std::unique_ptr<rpc::ChannelPool>> OpenPools(const auto& options) {
-  const rpc::ChannelPoolOptions pool{.tls = TlsFilesOf(options)};
-  std::vector<std::unique_ptr<rpc::ChannelPool>> pools(std::max(1, options.connections_per_store));
-  for (auto& each : pools) each = std::make_unique<rpc::GrpcChannelPool>(pool);
-  return pools;
-}
-
-inline std::vector<rpc::ChannelPool*> Borrow(
-    const std::vector<std::unique_ptr<rpc::ChannelPool>>& pools) {
-  std::vector<rpc::ChannelPool*> pointers;
-  pointers.reserve(pools.size());
-  for (const auto& pool : pools) pointers.push_back(pool.get());
-  return pointers;
-}
-
 // Thread-safe.  The pools (one connection to each store per pool), the strand and the clock must
 // outlive it.
 class GrpcStores final : public StoreTransport {

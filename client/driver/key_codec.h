@@ -23,6 +23,10 @@ class KeyCodec {
   std::string RangeEnd(std::string_view user) const;
   // The user's key of one that came in a reply.
   std::string User(std::string_view wire) const;
+  // The same, reusing its memory.
+  std::string TakeUser(std::string* wire) const {
+    return std::move(wire->erase(0, prefix_.size()));
+  }
 
   // What PD knows a wire key as.
   std::string ToPd(std::string_view wire) const;

@@ -16,10 +16,10 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
  public:
   using Result = Callback<absl::StatusOr<typename Walker::Output>>;
 
-  RangeWalk(DriverContext* driver, MonotonicTime deadline, KeyRange range, bool downwards,
+  RangeWalk(DriverContext* driver, CallDeadline deadline, KeyRange range, bool downwards,
             Walker walker, Result done)
       : driver_(driver),
-        deadline_(deadline),
+        deadline_(std::move(deadline)),
         left_(std::move(range)),
         downwards_(downwards),
         walker_(std::move(walker)),
@@ -61,7 +61,7 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
   void Finish() { done_.Give(std::move(walker_.output)); }
 
   DriverContext* driver_;
-  const MonotonicTime deadline_;
+  const CallDeadline deadline_;
   KeyRange left_;
   const bool downwards_;
   Walker walker_;

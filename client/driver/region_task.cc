@@ -3,6 +3,7 @@
 #include "client/driver/refusal.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -15,10 +16,21 @@ bool Final(const errorpb::Error& e) {
          e.has_flashbacknotprepared();
 }
 
+absl::Status StatusOfFinal(const errorpb::Error& e) {
+  protocol::Reason reason = protocol::ReasonOf(e, e.message());
+  if (auto refusal = RefusalFor(reason, e.message())) return *std::move(refusal);
+  if (e.has_raft_entry_too_large()) reason = protocol::Reasons::REQUEST_TOO_LARGE;
+  if (protocol::IsStandbyToken(e.flashbackinprogress().flashback_start_ts()))
+    reason = protocol::Reasons::READ_ONLY;
+  return InvalidRequest(reason, e.message());
+}
+
 }  // namespace
 
 std::chrono::milliseconds RegionTask::Remaining() const {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(deadline_ - driver_->clock->Now());
+  if (deadline_.stopped()) return {};
+  return std::chrono::duration_cast<std::chrono::milliseconds>(deadline_.time -
+                                                               driver_->clock->Now());
 }
 
 void RegionTask::Locate() {
@@ -107,7 +119,7 @@ void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& resu
     }
     if (!Idempotent()) {
       PROBE("client: the answer to a swap is lost");
-      return Finish(Aborted("outcome unknown: {}", Message(s)));
+      return Finish(OutcomeUnknown(Message(s)));
     }
     // The store is gone or stuck: somebody else may lead by now.
     driver_->locator->Forget(target_.region);
@@ -118,12 +130,9 @@ void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& resu
   const errorpb::Error& error = **result;
   // The store proposed it and does not know what became of that.
   if (error.has_stale_command() && !Idempotent()) {
-    return Finish(Aborted("outcome unknown: {}", error.message()));
+    return Finish(OutcomeUnknown(error.message()));
   }
-  if (Final(error)) {
-    return Finish(RefusalFor(protocol::ReasonOf(error, error.message()), error.message())
-                      .value_or(InvalidArgument("{}", error.message())));
-  }
+  if (Final(error)) return Finish(StatusOfFinal(error));
   cause_ = Unavailable("region {}: {}", target_.region->meta.id(), error.message());
   if (ActOn(error) && ++immediate_ <= kMaxImmediate) return Again();
   TryLater(cause_);
@@ -168,7 +177,7 @@ void RegionTask::TryLater(absl::Status cause) {
     std::lock_guard lock(*driver_->random_mutex);
     wait = backoff_.Next(driver_->random);
   }
-  if (driver_->clock->Now() + wait >= deadline_) return FinishLate();
+  if (deadline_.stopped() || driver_->clock->Now() + wait >= deadline_.time) return FinishLate();
   driver_->timers->PostAfter(wait, [self = shared_from_this()] { self->Locate(); });
 }
 

@@ -1,6 +1,7 @@
 // One request to the region that holds a key, repeated until it is answered or time is up.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,12 +32,25 @@ struct DriverContext {
   uint32_t keyspace_id = 0;
 };
 
+// Becomes true when nobody waits for a call any longer.  May be null.
+using StopFlag = std::shared_ptr<const std::atomic<bool>>;
+
+// When a call makes no further attempt.
+struct CallDeadline {
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  CallDeadline(MonotonicTime time, StopFlag stop = nullptr) : time(time), stop(std::move(stop)) {}
+  bool stopped() const { return stop != nullptr && *stop; }
+
+  MonotonicTime time;
+  StopFlag stop;
+};
+
 // Locate, Attempt, Judge, and round again after a pause.  Runs on whatever thread completes a step.
 // Each round of a follower or stale read tries the nearest replica once, and then the leader.
 class RegionTask : public std::enable_shared_from_this<RegionTask> {
  public:
-  RegionTask(DriverContext* driver, std::string key, bool before, MonotonicTime deadline)
-      : driver_(driver), key_(std::move(key)), before_(before), deadline_(deadline) {}
+  RegionTask(DriverContext* driver, std::string key, bool before, CallDeadline deadline)
+      : driver_(driver), key_(std::move(key)), before_(before), deadline_(std::move(deadline)) {}
   virtual ~RegionTask() = default;
 
   void Start() { Locate(); }
@@ -71,7 +85,7 @@ class RegionTask : public std::enable_shared_from_this<RegionTask> {
 
   const std::string key_;
   const bool before_;
-  const MonotonicTime deadline_;
+  const CallDeadline deadline_;
   Target target_;
   absl::Status cause_;  // Of the last failure.
   int immediate_ = 0;   // Retries without a pause in a row.

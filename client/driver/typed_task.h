@@ -103,9 +103,9 @@ class PointTask final : public TypedTask<Method> {
  public:
   using Result = Callback<absl::StatusOr<typename Method::Response>>;
 
-  PointTask(DriverContext* driver, std::string key, MonotonicTime deadline,
+  PointTask(DriverContext* driver, std::string key, CallDeadline deadline,
             typename Method::Request request, Result done)
-      : TypedTask<Method>(driver, std::move(key), /*before=*/false, deadline),
+      : TypedTask<Method>(driver, std::move(key), /*before=*/false, std::move(deadline)),
         request_(std::move(request)),
         done_(std::move(done)) {}
 

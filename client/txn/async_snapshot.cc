@@ -93,8 +93,9 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
     keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
   }
 
-  void Start(PairsCallback done) {
+  void Start(StopFlag stop, PairsCallback done) {
     BatchPlan plan = PlanForKeys(SharedKeys(shared_from_this(), &keys_));
+    plan.stop = std::move(stop);
     if (!flushed_) plan.mode = state_->mode;
     plan.build = [this](Batch batch, StoreRequest* request) { Build(batch, request); };
     plan.handle = [this](Batch batch, StoreResponse& response, NextStepCallback next) {
@@ -150,7 +151,7 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
     }
     if (!errors.none()) return errors;
     for (kvrpcpb::KvPair& pair : *pairs) {
-      pairs_.emplace_back(codec_.User(pair.key()), std::move(*pair.mutable_value()));
+      pairs_.emplace_back(codec_.TakeUser(pair.mutable_key()), std::move(*pair.mutable_value()));
     }
     return errors;
   }
@@ -166,7 +167,7 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
 class RangeRead : public std::enable_shared_from_this<RangeRead> {
  public:
   RangeRead(SnapshotState state, const ScanOptions& range, uint32_t limit, size_t enough_bytes,
-            PairsCallback done)
+            StopFlag stop, PairsCallback done)
       : state_(std::move(state)),
         context_(state_->context),
         left_{context_->codec->Key(range.start), context_->codec->RangeEnd(range.end)},
@@ -174,6 +175,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
         key_only_(range.key_only),
         limit_(limit),
         enough_bytes_(enough_bytes),
+        stop_(std::move(stop)),
         page_(context_->tuning.batch_keys),
         done_(std::move(done)) {
     NoteProgress();
@@ -197,7 +199,8 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
               {.key = reverse_ ? left_.end : left_.start,
                .before = reverse_,
                .build = build,
-               .mode = met_lock_ ? ReadMode::kLeader : state_->mode},
+               .mode = met_lock_ ? ReadMode::kLeader : state_->mode,
+               .stop = stop_},
               [self = shared_from_this()](absl::StatusOr<StoreResponse> response) {
                 if (!response.ok()) return std::move(self->done_)(response.status());
                 self->OnResponse(response->mutable_scan());
@@ -209,22 +212,23 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
     const KeyCodec& codec = *context_->codec;
     ReadErrors errors;
     if (response->has_error()) errors.Add(response->error(), codec);
-    const std::string* last = nullptr;  // The pairs before the first lock are final.
+    const size_t known = pairs_.size();
+    if (known == 0) pairs_.reserve(response->pairs_size());
     for (kvrpcpb::KvPair& pair : *response->mutable_pairs()) {
       if (pair.has_error()) errors.Add(pair.error(), codec);
-      if (!errors.none()) continue;
-      last = &pair.key();
+      if (!errors.none()) continue;  // The pairs before the first lock are final.
       value_bytes_ += pair.value().size();
-      pairs_.emplace_back(codec.User(pair.key()), std::move(*pair.mutable_value()));
+      pairs_.emplace_back(codec.TakeUser(pair.mutable_key()), std::move(*pair.mutable_value()));
     }
     if (errors.none() && static_cast<size_t>(response->pairs_size()) < asked_) {
       NoteProgress();
       return left_.Skip(part_, reverse_) ? Send() : Finish();
     }
-    if (last != nullptr) {
+    if (pairs_.size() > known) {
+      const std::string last = codec.Key(pairs_.back().first);
       NoteProgress();
-      if (reverse_ && last->empty()) return Finish();
-      reverse_ ? left_.end = *last : left_.start = *last + '\0';
+      if (reverse_ && last.empty()) return Finish();
+      reverse_ ? left_.end = last : left_.start = last + '\0';
     }
     if (errors.none()) return Send();
     if (const kvrpcpb::LockInfo* lock = errors.first_lock()) {
@@ -268,6 +272,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   const bool key_only_;
   const size_t limit_;
   const size_t enough_bytes_;
+  const StopFlag stop_;
   size_t page_;  // The most that one request asks for.
   PairsCallback done_;
   std::vector<KeyValue> pairs_;
@@ -297,13 +302,19 @@ AsyncSnapshot::AsyncSnapshot(TxnContext* context, uint64_t timestamp, ReadMode m
 
 uint64_t AsyncSnapshot::timestamp() const { return state_->timestamp; }
 
+AsyncSnapshot AsyncSnapshot::Until(StopFlag stop) const {
+  AsyncSnapshot copy = *this;
+  copy.stop_ = std::move(stop);
+  return copy;
+}
+
 void AsyncSnapshot::Get(const std::string& key, ValueCallback done) {
   BatchGet({key}, ExpectOneValue(std::move(done)));
 }
 
 void AsyncSnapshot::BatchGet(const std::vector<std::string>& keys, PairsCallback done) {
   if (absl::Status status = CheckKeys(keys); !status.ok()) return std::move(done)(status);
-  std::make_shared<PointRead>(state_, keys, /*flushed=*/false)->Start(std::move(done));
+  std::make_shared<PointRead>(state_, keys, /*flushed=*/false)->Start(stop_, std::move(done));
 }
 
 void AsyncSnapshot::Scan(const ScanOptions& range, uint32_t limit, PairsCallback done,
@@ -311,12 +322,12 @@ void AsyncSnapshot::Scan(const ScanOptions& range, uint32_t limit, PairsCallback
   if (std::max(range.start.size(), range.end.size()) > kMaxKeyBytes + 1) {
     return std::move(done)(MakeError(TxnError::kTooLarge, "a bound of the range is too long"));
   }
-  std::make_shared<RangeRead>(state_, range, limit, enough_bytes, std::move(done))->Send();
+  std::make_shared<RangeRead>(state_, range, limit, enough_bytes, stop_, std::move(done))->Send();
 }
 
 void AsyncSnapshot::BatchGetFlushed(const std::vector<std::string>& keys, PairsCallback done) {
   state_->own_writes = true;
-  std::make_shared<PointRead>(state_, keys, /*flushed=*/true)->Start(std::move(done));
+  std::make_shared<PointRead>(state_, keys, /*flushed=*/true)->Start(stop_, std::move(done));
 }
 
 }  // namespace tikv::client

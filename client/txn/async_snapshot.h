@@ -29,6 +29,8 @@ class AsyncSnapshot {
   AsyncSnapshot(TxnContext* context, uint64_t timestamp, ReadMode mode = ReadMode::kLeader);
 
   uint64_t timestamp() const;
+  // A copy whose reads give up once `stop` is set.
+  AsyncSnapshot Until(StopFlag stop) const;
 
   // nullopt: no such key.
   void Get(const std::string& key, ValueCallback done);
@@ -47,6 +49,7 @@ class AsyncSnapshot {
 
  private:
   std::shared_ptr<State> state_;
+  StopFlag stop_;
 };
 
 }  // namespace tikv::client

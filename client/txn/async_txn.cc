@@ -20,6 +20,9 @@ absl::Status CheckOptions(const TxnOptions& options) {
   if (options.pipelined && options.pessimistic) {
     return InvalidArgument("a pipelined transaction cannot be pessimistic");
   }
+  if (options.check_reads && (options.pessimistic || options.pipelined)) {
+    return InvalidArgument("check_reads needs an optimistic transaction that is not pipelined");
+  }
   if (options.fair_locking && !options.pessimistic) {
     return InvalidArgument("fair_locking needs a pessimistic transaction");
   }
@@ -94,20 +97,22 @@ void ReadStored(const TxnState& txn, AsyncSnapshot snapshot, const Keys& keys, P
 // first do not depend on `limit`, because the buffer may hide a long run of stored keys.
 void ScanMerged(const std::shared_ptr<TxnState>& txn, AsyncSnapshot snapshot, ScanOptions left,
                 uint32_t limit, uint32_t page_limit, Pairs found, PairsCallback done) {
-  snapshot.Scan(left, page_limit,
-                [txn, snapshot, left, limit, page_limit, found = std::move(found),
-                 done = std::move(done)](absl::StatusOr<Pairs> page) mutable {
-                  if (!page.ok()) return std::move(done)(page.status());
-                  ScanOptions covered = left;
-                  const bool more =
-                      page->size() == page_limit && SkipPast(page->back().first, &left);
-                  if (more) left.reverse ? covered.start = left.end : covered.end = left.start;
-                  const uint32_t next_limit = NextPageLimit(*page);
-                  txn->buffer.Overlay(covered, *std::move(page), limit, &found);
-                  if (!more || found.size() == limit) return std::move(done)(std::move(found));
-                  ScanMerged(txn, snapshot, std::move(left), limit, next_limit, std::move(found),
-                             std::move(done));
-                });
+  snapshot.Scan(
+      left, page_limit,
+      [txn, snapshot, left, limit, page_limit, found = std::move(found),
+       done = std::move(done)](absl::StatusOr<Pairs> page) mutable {
+        if (!page.ok()) return std::move(done)(page.status());
+        ScanOptions covered = left;
+        const bool more = page->size() == page_limit && SkipPast(page->back().first, &left);
+        if (more) left.reverse ? covered.start = left.end : covered.end = left.start;
+        const uint32_t next_limit = NextPageLimit(*page);
+        if (txn->locked_values)
+          txn->locked_values->Overlay(covered, std::exchange(*page, {}), SIZE_MAX, &*page);
+        txn->buffer.Overlay(covered, *std::move(page), limit, &found);
+        if (!more || found.size() == limit) return std::move(done)(std::move(found));
+        ScanMerged(txn, snapshot, std::move(left), limit, next_limit, std::move(found),
+                   std::move(done));
+      });
 }
 
 // Fails with kKeyExists for an Insert that the stores will not check.
@@ -137,6 +142,24 @@ absl::Status CheckLockable(const TxnState& txn, const Keys& keys) {
   return txn.buffer.CheckRoomFor(keys);
 }
 
+// For check_reads.
+absl::Status NoteReads(TxnState* txn, const Keys& keys) {
+  RETURN_IF_ERROR(txn->buffer.CheckRoomFor(keys));
+  for (const std::string& key : keys) txn->buffer.Lock(key, std::nullopt);
+  return absl::OkStatus();
+}
+
+PairsCallback NotingReads(std::shared_ptr<TxnState> txn, PairsCallback done) {
+  return [txn = std::move(txn), done = std::move(done)](absl::StatusOr<Pairs> read) mutable {
+    if (!read.ok()) return std::move(done)(read.status());
+    Keys keys;
+    keys.reserve(read->size());
+    for (const KeyValue& pair : *read) keys.push_back(pair.first);
+    const absl::Status noted = NoteReads(txn.get(), keys);
+    std::move(done)(noted.ok() ? std::move(read) : noted);
+  };
+}
+
 // Moves the keys that have no pessimistic lock yet out of `keys`.  The others are never locked
 // again: that would hide the loss of a lock from Commit.
 Keys TakeUnlocked(const WriteBuffer& buffer, Keys* keys) {
@@ -164,6 +187,7 @@ void LockAndRead(const std::shared_ptr<TxnState>& txn, Keys keys, PairsCallback 
   Keys unlocked = TakeUnlocked(txn->buffer, &keys);
   // Keys that are locked already have not changed since, so a read at for_update_ts is current.
   AsyncSnapshot(txn->context, txn->for_update_ts)
+      .Until(txn->WhenInterrupted())
       .BatchGet(unwritten, [txn, unlocked = std::move(unlocked),
                             done = Including(std::move(known), std::move(done))](
                                absl::StatusOr<Pairs> held) mutable {
@@ -180,6 +204,25 @@ void LockAndRead(const std::shared_ptr<TxnState>& txn, Keys keys, PairsCallback 
                               std::move(done)(std::move(read));
                             });
       });
+}
+
+// Keeps the result of LockAndRead in the transaction's locked_values.
+PairsCallback CachingValues(std::shared_ptr<TxnState> txn, Keys keys, PairsCallback done) {
+  return [txn = std::move(txn), keys = std::move(keys),
+          done = std::move(done)](absl::StatusOr<Pairs> read) mutable {
+    if (!read.ok()) return std::move(done)(read.status());
+    absl::Status cached;
+    auto pair = read->begin();
+    for (const std::string& key : keys) {
+      if (pair == read->end() || pair->first != key) {
+        cached.Update(txn->locked_values->Delete(key));
+      } else {
+        cached.Update(txn->locked_values->Put(key, pair->second));
+        ++pair;
+      }
+    }
+    std::move(done)(cached.ok() ? std::move(read) : cached);
+  };
 }
 
 }  // namespace
@@ -214,7 +257,9 @@ AsyncTxn::AsyncTxn(TxnContext* context, const TxnOptions& options, uint64_t star
       snapshot_(context, start_ts,
                 options.follower_reads.value_or(context->driver->follower_reads)
                     ? ReadMode::kFollower
-                    : ReadMode::kLeader) {}
+                    : ReadMode::kLeader) {
+  snapshot_ = snapshot_.Until(state_->WhenInterrupted());
+}
 
 AsyncTxn::~AsyncTxn() = default;
 
@@ -229,9 +274,12 @@ void AsyncTxn::Get(const std::string& key, ValueCallback done) {
 void AsyncTxn::BatchGet(const Keys& keys, PairsCallback done) {
   absl::Status status = CheckActive(*state_);
   status.Update(CheckKeys(keys));
+  if (status.ok() && state_->options.check_reads) status = NoteReads(state_.get(), keys);
   if (!status.ok()) return std::move(done)(status);
   Keys unwritten = SortedAndDistinct(keys);
   Pairs known = TakeBuffered(state_->buffer, &unwritten);
+  if (state_->locked_values)
+    std::ranges::move(TakeBuffered(*state_->locked_values, &unwritten), std::back_inserter(known));
   ReadStored(*state_, snapshot_, unwritten, Including(std::move(known), std::move(done)));
 }
 
@@ -241,12 +289,16 @@ void AsyncTxn::Scan(const ScanOptions& range, uint32_t limit, PairsCallback done
     return std::move(done)(FailedPrecondition("a pipelined transaction cannot scan"));
   }
   if (limit == 0) return std::move(done)(Pairs());
+  if (state_->options.check_reads) done = NotingReads(state_, std::move(done));
+  if (state_->only_reads) return snapshot_.Scan(range, limit, std::move(done));
   ScanMerged(state_, snapshot_, range, limit, /*page_limit=*/limit, {}, std::move(done));
 }
 
 void AsyncTxn::BatchGetForUpdate(const Keys& keys, PairsCallback done) {
   Keys sorted = SortedAndDistinct(keys);
   if (absl::Status s = CheckLockable(*state_, sorted); !s.ok()) return std::move(done)(s);
+  state_->only_reads = false;
+  if (state_->locked_values) done = CachingValues(state_, sorted, std::move(done));
   if (state_->options.pessimistic) return LockAndRead(state_, std::move(sorted), std::move(done));
   for (const std::string& key : sorted) state_->buffer.Lock(key, std::nullopt);
   BatchGet(sorted, std::move(done));
@@ -259,28 +311,39 @@ void AsyncTxn::GetForUpdate(const std::string& key, ValueCallback done) {
 void AsyncTxn::LockKeys(const Keys& keys, Callback<absl::Status> done) {
   Keys sorted = SortedAndDistinct(keys);
   if (absl::Status s = CheckLockable(*state_, sorted); !s.ok()) return std::move(done)(s);
+  state_->only_reads = false;
   if (!state_->options.pessimistic) {
     for (const std::string& key : sorted) state_->buffer.Lock(key, std::nullopt);
     return std::move(done)(absl::OkStatus());
   }
+  auto locked = [done = std::move(done)](const absl::StatusOr<Pairs>& read) mutable {
+    std::move(done)(read.status());
+  };
+  if (state_->locked_values) return BatchGetForUpdate(sorted, std::move(locked));
   LockPessimistically(state_, TakeUnlocked(state_->buffer, &sorted), /*read=*/false,
-                      [done = std::move(done)](const absl::StatusOr<Pairs>& locked) mutable {
-                        std::move(done)(locked.status());
-                      });
+                      std::move(locked));
+}
+
+void AsyncTxn::CacheLockedValues() {
+  if (state_->options.pessimistic && !state_->locked_values)
+    state_->locked_values.emplace(state_->options.max_buffer_bytes);
 }
 
 absl::Status AsyncTxn::Put(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(CheckWrite(*state_, value));
+  state_->only_reads = false;
   return state_->buffer.Put(key, value);
 }
 
 absl::Status AsyncTxn::Insert(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(CheckWrite(*state_, value));
+  state_->only_reads = false;
   return state_->buffer.Insert(key, value);
 }
 
 absl::Status AsyncTxn::Delete(std::string_view key) {
   RETURN_IF_ERROR(CheckActive(*state_));
+  state_->only_reads = false;
   return state_->buffer.Delete(key);
 }
 
@@ -313,6 +376,11 @@ void AsyncTxn::Rollback(Callback<absl::Status> done) {
   if (ended()) return std::move(done)(CheckActive(*state_));
   state_->phase = TxnState::Phase::kEnded;
   RollBackTxn(state_, std::move(done));
+}
+
+bool AsyncTxn::Interrupt() {
+  state_->interrupted = true;
+  return state_->may_commit;
 }
 
 void AsyncTxn::Abandon() {

@@ -28,10 +28,10 @@ struct CommitResult {
   CommitMode mode = CommitMode::kTwoPhase;  // The protocol that was used in the end.
 };
 
-// One call at a time: wait for a callback before the next call.  Only Abandon, StopHeartbeats and
-// the accessors may be called at any moment.  After Commit, Rollback or Abandon every call fails
-// with FailedPrecondition.  After any other failed call the transaction can go on, except that a
-// failed Flush leaves only Rollback.
+// One call at a time, except that Get, BatchGet and Scan may overlap each other.  Only Interrupt,
+// Abandon, StopHeartbeats and the accessors may be called at any moment.  After Commit, Rollback or
+// Abandon every call fails with FailedPrecondition.  After any other failed call the transaction
+// can go on, except that a failed Flush leaves only Rollback.
 //
 // From its first lock until it ends, a transaction sends heartbeats that extend the TTL of its
 // primary lock.  Dropping the last reference sends nothing and ends the heartbeats once the call
@@ -68,6 +68,9 @@ class AsyncTxn : public std::enable_shared_from_this<AsyncTxn> {
   void GetForUpdate(const std::string& key, ValueCallback done);
   // The same without reading.
   void LockKeys(const std::vector<std::string>& keys, Callback<absl::Status> done);
+  // From now on, every read of a key with a pessimistic lock returns its newest value rather than
+  // the snapshot's.  The values may take up to max_buffer_bytes.
+  void CacheLockedValues();
 
   // These only change the write buffer, and may be called from any thread while no other call is
   // under way.  They take no lock, even in a pessimistic transaction: Commit checks a key that was
@@ -89,6 +92,10 @@ class AsyncTxn : public std::enable_shared_from_this<AsyncTxn> {
   void Commit(Callback<absl::StatusOr<CommitResult>> done);
   // Releases the locks.  The transaction has ended even if that fails; they then expire.
   void Rollback(Callback<absl::Status> done);
+
+  // Makes the calls under way give up after their current requests, and later ones fail.  Rollback
+  // and cleanups still work.  Returns false if the transaction can no longer commit.
+  bool Interrupt();
 
   // Acts like a client that dies now: the transaction sends no further write, retry, heartbeat or
   // cleanup.  Requests already sent may still arrive.  A call under way still gets its callback,

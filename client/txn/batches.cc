@@ -76,7 +76,8 @@ class BatchJob : public std::enable_shared_from_this<BatchJob> {
             [this, f] {
               if (plan_.on_doubt) plan_.on_doubt(f->batch);
             },
-        .mode = f->met_lock ? ReadMode::kLeader : plan_.mode};
+        .mode = f->met_lock ? ReadMode::kLeader : plan_.mode,
+        .stop = plan_.stop};
     CallStore(context_, std::move(call),
               [self = shared_from_this(), flight](absl::StatusOr<StoreResponse> response) {
                 if (!response.ok()) return self->Land(flight, response.status());

@@ -47,6 +47,7 @@ struct BatchPlan {
   bool first_alone = false;
   // For the first request of each batch.  One that met a lock is resent to the leader.
   ReadMode mode = ReadMode::kLeader;
+  StopFlag stop;
 };
 
 using SharedKeys = std::shared_ptr<const std::vector<std::string>>;

@@ -30,7 +30,7 @@ class Committer : public std::enable_shared_from_this<Committer> {
       keys_ = {txn_->primary};
       return BeginSecondPhase();
     }
-    if (txn_->buffer.empty()) return Finish(CommitResult());
+    if (txn_->buffer.empty() || txn_->only_reads) return Finish(CommitResult());
     Prewrite(txn_, [self = shared_from_this()](Prewritten p) { self->OnPrewritten(std::move(p)); });
   }
 
@@ -71,6 +71,7 @@ class Committer : public std::enable_shared_from_this<Committer> {
       with_primary_ =
           CutBatch(PlanForKeys(SharedKeys(shared_from_this(), &keys_)),
                    {static_cast<size_t>(primary), keys_.size()}, region, context_->tuning);
+      txn_->may_commit = true;
       kvrpcpb::CommitRequest* request = out->mutable_commit();
       for (size_t i = with_primary_.begin; i < with_primary_.end; ++i) request->add_keys(keys_[i]);
       request->set_start_version(txn_->start_ts);
@@ -82,7 +83,8 @@ class Committer : public std::enable_shared_from_this<Committer> {
               {.key = txn_->primary,
                .build = build,
                .cancelled = txn_->WhenAbandoned(),
-               .on_doubt = [this] { in_doubt_ = true; }},
+               .on_doubt = [this] { in_doubt_ = true; },
+               .stop = txn_->WhenInterrupted()},
               [self = shared_from_this()](const absl::StatusOr<StoreResponse>& response) {
                 if (!response.ok()) return self->OnPrimaryFailed(response.status());
                 if (!response->commit().has_error()) return self->OnCommitted();

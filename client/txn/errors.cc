@@ -55,7 +55,7 @@ absl::Status StatusOfAbort(const kvrpcpb::KeyError& error) {
       return Internal("{}", text);
     default:
       return RefusalFor(reason, text)
-          .value_or(InvalidArgument("the store refused the request: {}", text));
+          .value_or(InvalidRequest(reason, "the store refused the request: " + text));
   }
 }
 

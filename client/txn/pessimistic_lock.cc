@@ -63,6 +63,7 @@ class Locker : public std::enable_shared_from_this<Locker> {
       OnRefused(batch, reply->errors(0), std::move(next));
     };
     plan.cancelled = txn_->WhenAbandoned();
+    plan.stop = txn_->WhenInterrupted();
     plan.on_doubt = [this](Batch) { may_hold_ = true; };
     plan.extra_time = std::min(kMaxStoreWait, txn_->options.lock_wait_timeout);
     plan.extra_patience = txn_->options.lock_wait_timeout;

@@ -20,6 +20,7 @@ BatchPlan PlanForMutations(TxnState* txn, const SharedMutations& mutations) {
   plan.key = [mutations](size_t i) -> const std::string& { return (*mutations)[i].key; };
   plan.value_bytes = [all = mutations.get()](size_t i) { return (*all)[i].value.size(); };
   plan.cancelled = txn->WhenAbandoned();
+  plan.stop = txn->WhenInterrupted();
   return plan;
 }
 
@@ -128,6 +129,7 @@ class Prewriter : public std::enable_shared_from_this<Prewriter> {
     }
     if (txn_->options.pessimistic) DescribeLocks(batch, request);
     if (mode_ == CommitMode::kTwoPhase) return;
+    txn_->may_commit = true;
     request->set_use_async_commit(true);
     request->set_try_one_pc(mode_ == CommitMode::kOnePhase);
     request->set_max_commit_ts(max_commit_ts_);

@@ -1,14 +1,12 @@
 #include "client/txn/runtime.h"
 
-#include "client/driver/grpc_stores.h"
 #include "lib/base/status.h"
-#include "lib/tls/source.h"
 
 namespace tikv::client {
 namespace {
 
 absl::Status CheckClientOptions(const TxnClientOptions& options) {
-  if (options.pd_endpoints.empty()) return InvalidArgument("no PD endpoint given");
+  RETURN_IF_ERROR(ClientThread::Check(options.pd_endpoints, TlsFilesOf(options)));
   for (const auto timeout : {options.connect_timeout, options.timeout, options.attempt_timeout}) {
     if (timeout.count() <= 0 || timeout > kMaxTimeout) {
       return InvalidArgument("a timeout must be between 1 ms and a year, not {} ms",
@@ -25,32 +23,43 @@ absl::Status CheckClientOptions(const TxnClientOptions& options) {
 
 absl::StatusOr<std::shared_ptr<TxnRuntime>> TxnRuntime::Connect(const TxnClientOptions& options,
                                                                 const TxnTuning& tuning) {
-  RETURN_IF_ERROR(CheckClientOptions(options));
-  RETURN_IF_ERROR(tls::CheckFiles(TlsFilesOf(options), tls::Side::kClient));
-  auto runtime = std::make_shared<TxnRuntime>(options, tuning);
+  ASSIGN_OR_RETURN(std::shared_ptr<TxnRuntime> runtime, Create(options, tuning));
   RETURN_IF_ERROR(runtime->Wait<absl::Status>(
-      [driver = &runtime->driver_](auto done) { driver->Connect(std::move(done)); }));
+      [driver = &runtime->driver()](auto done) { driver->Connect(std::move(done)); }));
   return runtime;
 }
 
+absl::StatusOr<std::shared_ptr<TxnRuntime>> TxnRuntime::Create(const TxnClientOptions& options,
+                                                               const TxnTuning& tuning) {
+  RETURN_IF_ERROR(CheckClientOptions(options));
+  return std::shared_ptr<TxnRuntime>(new TxnRuntime(options, tuning), DeleteUnlessInherited());
+}
+
 TxnRuntime::TxnRuntime(const TxnClientOptions& options, const TxnTuning& tuning)
-    : strand_({.name = "client-txn"}, &clock_),
-      pools_(OpenPools(options)),
-      driver_(options, tuning, Borrow(pools_), &strand_, &clock_,
-              Random(static_cast<uint64_t>(clock_.Wall().nanos), "client")) {}
+    : thread_(TlsFilesOf(options), options.connections_per_store),
+      driver_(std::make_unique<TxnDriver>(
+          options, tuning, thread_.pools(), &strand(), &clock(),
+          Random(static_cast<uint64_t>(clock().Wall().nanos), "client"))) {}
 
 TxnRuntime::~TxnRuntime() {
-  Wait<bool>([this](Callback<bool> done) {
-    const auto first = std::make_shared<Callback<bool>>(std::move(done));
-    const auto finish = [first] {
-      if (*first) std::exchange(*first, nullptr)(true);
-    };
-    strand_.PostAfter(context()->timeout, finish);
-    driver_.WhenIdle(finish);
-  });
-  strand_.Stop();
-  driver_.Close();
-  pools_.clear();
+  if (driver_ != nullptr)
+    Wait<absl::Status>(std::bind_front(&TxnRuntime::Drain, this)).IgnoreError();
+  Stop();
+}
+
+void TxnRuntime::Drain(Callback<absl::Status> done) {
+  const auto first = std::make_shared<Callback<absl::Status>>(std::move(done));
+  const auto finish = [first](const absl::Status& status) {
+    if (*first) std::exchange(*first, nullptr)(status);
+  };
+  strand().PostAfter(context()->timeout,
+                     [finish] { finish(DeadlineExceeded("ended transactions still have locks")); });
+  driver_->WhenIdle([finish] { finish(absl::OkStatus()); });
+}
+
+void TxnRuntime::Stop() {
+  thread_.Stop([this] { driver_->Close(); });
+  driver_.reset();
 }
 
 }  // namespace tikv::client

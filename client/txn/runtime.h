@@ -1,13 +1,12 @@
-// A TxnDriver on real threads and connections.
+// A TxnDriver on a real thread and connections.
 #pragma once
 
 #include <memory>
-#include <vector>
 
+#include "client/driver/client_thread.h"
 #include "client/txn/txn_driver.h"
 #include "lib/base/await.h"
-#include "lib/env/posix/clock.h"
-#include "lib/env/posix/thread_executor.h"
+#include "lib/base/status.h"
 
 namespace tikv::client {
 
@@ -17,33 +16,42 @@ class TxnRuntime {
   // Checks the options, and connects.
   static absl::StatusOr<std::shared_ptr<TxnRuntime>> Connect(const TxnClientOptions& options,
                                                              const TxnTuning& tuning = {});
-  // Use Connect.
-  TxnRuntime(const TxnClientOptions& options, const TxnTuning& tuning);
-  // Gives background work up to the client's timeout to finish.
+  // The same, but leaves driver().Connect to the caller.
+  static absl::StatusOr<std::shared_ptr<TxnRuntime>> Create(const TxnClientOptions& options,
+                                                            const TxnTuning& tuning = {});
+  // Drains and stops.
   ~TxnRuntime();
 
-  TxnDriver& driver() { return driver_; }
-  rpc::ChannelPool& channels() { return *pools_.front(); }
-  TxnContext* context() { return driver_.context(); }
-  StaleTimestamps& stale_timestamps() { return driver_.stale_timestamps(); }
-  Executor& strand() { return strand_; }
-  Clock& clock() { return clock_; }
+  // On the strand.  Gives background work up to the client's timeout to finish.
+  void Drain(Callback<absl::Status> done);
+  // Drops all work and its callbacks, and destroys the driver.  Idempotent; not on the strand.
+  void Stop();
 
-  // Runs start(done) on the strand, and blocks until done(result) is called.
+  TxnDriver& driver() { return *driver_; }
+  rpc::ChannelPool& channels() { return *thread_.pools().front(); }
+  TxnContext* context() { return driver_->context(); }
+  StaleTimestamps& stale_timestamps() { return driver_->stale_timestamps(); }
+  Executor& strand() { return thread_.strand(); }
+  Clock& clock() { return thread_.clock(); }
+  const ForkGuard& fork_guard() const { return thread_.fork_guard(); }
+
+  // Runs start(done) on the strand, and blocks until done(result) is called.  `Result` is a Status
+  // or a StatusOr.
   template <class Result, class Start>
   Result Wait(Start start) {
+    RETURN_IF_ERROR(fork_guard().Check());
     return Await<Result>([&](auto done) {
-      strand_.Post([start = std::move(start), done = std::move(done)]() mutable {
+      strand().Post([start = std::move(start), done = std::move(done)]() mutable {
         start(Callback<Result>(std::move(done)));
       });
     });
   }
 
  private:
-  PosixClock clock_;
-  ThreadExecutor strand_;
-  std::vector<std::unique_ptr<rpc::ChannelPool>> pools_;
-  TxnDriver driver_;
+  TxnRuntime(const TxnClientOptions& options, const TxnTuning& tuning);
+
+  ClientThread thread_;
+  std::unique_ptr<TxnDriver> driver_;  // Null once stopped.
 };
 
 }  // namespace tikv::client

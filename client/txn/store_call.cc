@@ -48,7 +48,8 @@ class StoreCallTask final : public RegionTask {
  public:
   StoreCallTask(TxnContext* context, StoreCall call, Callback<absl::StatusOr<StoreResponse>> done)
       : RegionTask(context->driver, std::move(call.key), call.before,
-                   context->driver->clock->Now() + context->timeout + call.extra_time),
+                   {context->driver->clock->Now() + context->timeout + call.extra_time,
+                    std::move(call.stop)}),
         context_(context),
         call_(std::move(call)),
         done_(std::move(done)) {}

@@ -27,6 +27,7 @@ struct StoreCall {
   // that says so.  May be empty.
   std::function<void()> on_doubt;
   ReadMode mode = ReadMode::kLeader;
+  StopFlag stop;  // Ends the call as its timeout would.
 };
 
 // Gives a response of the request's kind and without a region error.  Fails with DeadlineExceeded

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include "client/txn/async_txn.h"
-#include "client/txn/background.h"
 #include "client/txn/runtime.h"
 #include "client/txn/store_call.h"
+#include "client/txn/txn_session.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -17,12 +16,24 @@ using PairsResult = absl::StatusOr<std::vector<KeyValue>>;
 // The buffer of a pipelined transaction is flushed at this size.
 constexpr uint64_t kPipelineFlushBytes = 16 << 20;
 
-// `reader`: an AsyncSnapshot or an AsyncTxn.
-template <class Reader>
-PairsResult ScanWith(TxnRuntime* runtime, Reader* reader, const ScanOptions& range,
-                     uint32_t limit) {
-  return runtime->Wait<PairsResult>(
-      [&](PairsCallback done) { reader->Scan(range, limit, std::move(done)); });
+// Calls a method of AsyncTxn, and waits.  The method copies what it needs before it returns.
+template <class Result>
+Result CallAndWait(const TxnRuntime& runtime, TxnSession& session, TxnSession::Kind kind,
+                   auto method, const auto&... arguments) {
+  RETURN_IF_ERROR(runtime.fork_guard().Check());
+  const auto start = [&, method](AsyncTxn* txn, auto done) {
+    (txn->*method)(arguments..., std::move(done));
+  };
+  return Await<Result>([&](auto done) { session.Call<Result>(kind, start, std::move(done)); });
+}
+
+constexpr auto kReads = TxnSession::Kind::kRead;
+constexpr auto kExclusive = TxnSession::Kind::kExclusive;
+
+std::optional<Duration> TimeLeft(const TxnOptions& options) {
+  if (!options.deadline) return std::nullopt;
+  const auto now = std::chrono::steady_clock::now();
+  return std::clamp(*options.deadline, now, now + kMaxTimeout) - now;
 }
 
 ReadMode SnapshotMode(const TxnContext& context, bool stale) {
@@ -39,12 +50,53 @@ absl::Status CheckPast(TxnRuntime* runtime, uint64_t timestamp) {
 
 }  // namespace
 
+class Cancellation::Impl {
+ public:
+  void Add(const std::shared_ptr<TxnRuntime>& runtime, const std::shared_ptr<TxnSession>& session) {
+    const MutexLock lock(&mutex_);
+    if (cancelled_) return session->Interrupt(Why());
+    std::erase_if(transactions_, [](const auto& txn) { return txn.second.expired(); });
+    transactions_.emplace_back(runtime, session);
+  }
+
+  void Cancel() {
+    const MutexLock lock(&mutex_);
+    cancelled_ = true;
+    for (const auto& txn : std::exchange(transactions_, {})) {
+      const std::shared_ptr<TxnRuntime> runtime = txn.first.lock();
+      const std::shared_ptr<TxnSession> session = txn.second.lock();
+      if (runtime && session && !runtime->fork_guard().inherited()) session->Interrupt(Why());
+    }
+  }
+
+ private:
+  static absl::Status Why() { return Cancelled("the transaction was cancelled"); }
+
+  Mutex mutex_;
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<std::pair<std::weak_ptr<TxnRuntime>, std::weak_ptr<TxnSession>>> transactions_
+      ABSL_GUARDED_BY(mutex_);
+};
+
+Cancellation::Cancellation() : impl_(std::make_unique<Impl>()) {}
+Cancellation::~Cancellation() = default;
+void Cancellation::Cancel() { impl_->Cancel(); }
+
+const absl::Status& Iterator::status() const {
+  if (!status_.ok() && unseen_ != nullptr) (*unseen_)[error_index_] = absl::OkStatus();
+  return status_;
+}
+
 bool Iterator::Next() {
   if (next_ == page_.size()) {
     if (!more_) return false;
     const uint32_t limit = NextPageLimit(page_);
     PairsResult page = read_(left_, limit);
     status_ = page.status();
+    if (!status_.ok() && unseen_ != nullptr) {
+      error_index_ = unseen_->size();
+      unseen_->push_back(status_);
+    }
     page_ = std::move(page).value_or(std::vector<KeyValue>());
     next_ = 0;
     more_ = page_.size() == limit && SkipPast(page_.back().first, &left_);
@@ -72,7 +124,8 @@ PairsResult Snapshot::BatchGet(const std::vector<std::string>& keys) const {
 }
 
 PairsResult Snapshot::Scan(const ScanOptions& range, uint32_t limit) const {
-  return ScanWith(runtime_.get(), snapshot_.get(), range, limit);
+  return runtime_->Wait<PairsResult>(
+      [&](PairsCallback done) { snapshot_->Scan(range, limit, std::move(done)); });
 }
 
 Iterator Snapshot::Iterate(ScanOptions range) const {
@@ -80,10 +133,10 @@ Iterator Snapshot::Iterate(ScanOptions range) const {
           std::move(range)};
 }
 
-Transaction::Transaction(std::shared_ptr<TxnRuntime> runtime, std::shared_ptr<AsyncTxn> txn,
+Transaction::Transaction(std::shared_ptr<TxnRuntime> runtime, std::shared_ptr<TxnSession> session,
                          const TxnOptions& options)
     : runtime_(std::move(runtime)),
-      txn_(std::move(txn)),
+      session_(std::move(session)),
       flush_bytes_(options.pipelined ? std::min(kPipelineFlushBytes, options.max_buffer_bytes / 2)
                                      : UINT64_MAX) {}
 
@@ -91,7 +144,9 @@ Transaction& Transaction::operator=(Transaction&& other) noexcept {
   if (this == &other) return *this;
   Discard();
   runtime_ = std::move(other.runtime_);
-  txn_ = std::move(other.txn_);
+  session_ = std::move(other.session_);
+  unseen_errors_ = std::move(other.unseen_errors_);
+  commit_ts_ = other.commit_ts_;
   flush_bytes_ = other.flush_bytes_;
   return *this;
 }
@@ -99,82 +154,83 @@ Transaction& Transaction::operator=(Transaction&& other) noexcept {
 Transaction::~Transaction() { Discard(); }
 
 void Transaction::Discard() {
-  if (txn_ == nullptr || txn_->ended()) return;
-  runtime_->strand().Post([txn = std::move(txn_), context = runtime_->context()] {
-    txn->Rollback(context->background->Begin());
-  });
+  if (session_ != nullptr && !runtime_->fork_guard().inherited()) session_->Discard();
 }
 
-uint64_t Transaction::start_timestamp() const { return txn_->start_ts(); }
+uint64_t Transaction::start_timestamp() const { return session_->start_ts(); }
 
 ValueResult Transaction::Get(std::string_view key) {
-  return runtime_->Wait<ValueResult>(
-      [&](ValueCallback done) { txn_->Get(std::string(key), std::move(done)); });
+  return CallAndWait<ValueResult>(*runtime_, *session_, kReads, &AsyncTxn::Get, std::string(key));
 }
 
 PairsResult Transaction::BatchGet(const std::vector<std::string>& keys) {
-  return runtime_->Wait<PairsResult>(
-      [&](PairsCallback done) { txn_->BatchGet(keys, std::move(done)); });
+  return CallAndWait<PairsResult>(*runtime_, *session_, kReads, &AsyncTxn::BatchGet, keys);
 }
 
 PairsResult Transaction::Scan(const ScanOptions& range, uint32_t limit) {
-  return ScanWith(runtime_.get(), txn_.get(), range, limit);
+  return CallAndWait<PairsResult>(*runtime_, *session_, kReads, &AsyncTxn::Scan, range, limit);
 }
 
 Iterator Transaction::Iterate(ScanOptions range) {
-  return {[runtime = runtime_, txn = txn_](const ScanOptions& left, uint32_t limit) {
-            return ScanWith(runtime.get(), txn.get(), left, limit);
+  if (unseen_errors_ == nullptr) unseen_errors_ = std::make_shared<Iterator::Errors>();
+  return {[runtime = runtime_, session = session_](const ScanOptions& left, uint32_t limit) {
+            return CallAndWait<PairsResult>(*runtime, *session, kReads, &AsyncTxn::Scan, left,
+                                            limit);
           },
-          std::move(range)};
+          std::move(range), unseen_errors_};
 }
 
 ValueResult Transaction::GetForUpdate(std::string_view key) {
-  return runtime_->Wait<ValueResult>(
-      [&](ValueCallback done) { txn_->GetForUpdate(std::string(key), std::move(done)); });
+  return CallAndWait<ValueResult>(*runtime_, *session_, kExclusive, &AsyncTxn::GetForUpdate,
+                                  std::string(key));
 }
 
 PairsResult Transaction::BatchGetForUpdate(const std::vector<std::string>& keys) {
-  return runtime_->Wait<PairsResult>(
-      [&](PairsCallback done) { txn_->BatchGetForUpdate(keys, std::move(done)); });
+  return CallAndWait<PairsResult>(*runtime_, *session_, kExclusive, &AsyncTxn::BatchGetForUpdate,
+                                  keys);
 }
 
 absl::Status Transaction::LockKeys(const std::vector<std::string>& keys) {
-  return runtime_->Wait<absl::Status>(
-      [&](Callback<absl::Status> done) { txn_->LockKeys(keys, std::move(done)); });
+  return CallAndWait<absl::Status>(*runtime_, *session_, kExclusive, &AsyncTxn::LockKeys, keys);
 }
 
 absl::Status Transaction::Put(std::string_view key, std::string_view value) {
-  RETURN_IF_ERROR(txn_->Put(key, value));
-  return FlushIfFull();
+  RETURN_IF_ERROR(runtime_->fork_guard().Check());
+  return FlushIfFull(session_->Buffer(TxnSession::Write::kPut, key, value));
 }
 
 absl::Status Transaction::Insert(std::string_view key, std::string_view value) {
-  RETURN_IF_ERROR(txn_->Insert(key, value));
-  return FlushIfFull();
+  RETURN_IF_ERROR(runtime_->fork_guard().Check());
+  return FlushIfFull(session_->Buffer(TxnSession::Write::kInsert, key, value));
 }
 
 absl::Status Transaction::Delete(std::string_view key) {
-  RETURN_IF_ERROR(txn_->Delete(key));
-  return FlushIfFull();
+  RETURN_IF_ERROR(runtime_->fork_guard().Check());
+  return FlushIfFull(session_->Buffer(TxnSession::Write::kDelete, key, {}));
 }
 
-absl::Status Transaction::FlushIfFull() {
-  if (txn_->buffered_bytes() < flush_bytes_) return absl::OkStatus();
-  return runtime_->Wait<absl::Status>(
-      [&](Callback<absl::Status> done) { txn_->Flush(std::move(done)); });
+absl::Status Transaction::FlushIfFull(const absl::StatusOr<uint64_t>& buffered_bytes) {
+  if (!buffered_bytes.ok() || *buffered_bytes < flush_bytes_) return buffered_bytes.status();
+  return CallAndWait<absl::Status>(*runtime_, *session_, kExclusive, &AsyncTxn::Flush);
 }
 
 absl::StatusOr<uint64_t> Transaction::Commit() {
-  using Result = absl::StatusOr<CommitResult>;
-  ASSIGN_OR_RETURN(const CommitResult result, runtime_->Wait<Result>([&](Callback<Result> done) {
-    txn_->Commit(std::move(done));
-  }));
-  return result.commit_ts;
+  if (unseen_errors_ != nullptr) {
+    const auto unseen = std::ranges::find_if_not(*unseen_errors_, &absl::Status::ok);
+    if (unseen != unseen_errors_->end()) {
+      Discard();
+      return *unseen;
+    }
+  }
+  ASSIGN_OR_RETURN(const CommitResult result,
+                   CallAndWait<absl::StatusOr<CommitResult>>(
+                       *runtime_, *session_, TxnSession::Kind::kCommit, &AsyncTxn::Commit));
+  return commit_ts_ = result.commit_ts;
 }
 
 absl::Status Transaction::Rollback() {
-  return runtime_->Wait<absl::Status>(
-      [&](Callback<absl::Status> done) { txn_->Rollback(std::move(done)); });
+  return CallAndWait<absl::Status>(*runtime_, *session_, TxnSession::Kind::kRollback,
+                                   &AsyncTxn::Rollback);
 }
 
 absl::StatusOr<std::unique_ptr<TxnClient>> TxnClient::Connect(const TxnClientOptions& options) {
@@ -183,31 +239,37 @@ absl::StatusOr<std::unique_ptr<TxnClient>> TxnClient::Connect(const TxnClientOpt
 }
 
 absl::StatusOr<Transaction> TxnClient::Begin(const TxnOptions& options) {
-  using Result = absl::StatusOr<std::shared_ptr<AsyncTxn>>;
-  Result txn = runtime_->Wait<Result>([&](Callback<Result> done) {
-    AsyncTxn::Begin(runtime_->context(), options, std::move(done));
-  });
-  if (!txn.ok()) return txn.status();
-  return Transaction(runtime_, *std::move(txn), options);
+  return BeginAfter(Duration(0), options);
+}
+
+absl::StatusOr<Transaction> TxnClient::BeginAfter(Duration pause, const TxnOptions& options) {
+  RETURN_IF_ERROR(runtime_->fork_guard().Check());
+  auto session = std::make_shared<TxnSession>(runtime_->context(), &runtime_->strand());
+  if (options.cancellation != nullptr) options.cancellation->impl_->Add(runtime_, session);
+  RETURN_IF_ERROR(Await<absl::Status>(
+      [&](auto done) { session->Begin(options, pause, TimeLeft(options), std::move(done)); }));
+  return Transaction(runtime_, std::move(session), options);
 }
 
 absl::Status TxnClient::Run(const std::function<absl::Status(Transaction&)>& function,
                             const TxnOptions& options) {
+  return RunForTimestamp(function, options).status();
+}
+
+absl::StatusOr<uint64_t> TxnClient::RunForTimestamp(
+    const std::function<absl::Status(Transaction&)>& function, const TxnOptions& options) {
   const MonotonicTime began = runtime_->clock().Now();
   LockBackoff backoff;
-  for (;;) {
-    ASSIGN_OR_RETURN(Transaction txn, Begin(options));
+  for (Duration pause(0);; pause = backoff.Next(runtime_->context())) {
+    ASSIGN_OR_RETURN(Transaction txn, BeginAfter(pause, options));
     absl::Status status = function(txn);
-    if (txn.txn_ == nullptr || txn.txn_->ended()) return status;
-    if (status.ok()) status = txn.Commit().status();
-    txn.Discard();
+    RETURN_IF_ERROR(runtime_->fork_guard().Check());
+    const bool ended_by_function = txn.session_ == nullptr || txn.session_->ended();
+    if (status.ok() && !ended_by_function) status = txn.Commit().status();
+    if (status.ok()) return txn.commit_ts_;
     const auto spent =
         std::chrono::floor<std::chrono::milliseconds>(runtime_->clock().Now() - began);
-    if (!IsRetryable(status) || spent >= options.retry_timeout) return status;
-    runtime_->Wait<bool>([&](Callback<bool> done) {
-      runtime_->strand().PostAfter(backoff.Next(runtime_->context()),
-                                   [done = std::move(done)]() mutable { std::move(done)(true); });
-    });
+    if (ended_by_function || !IsRetryable(status) || spent >= options.retry_timeout) return status;
   }
 }
 

@@ -45,6 +45,7 @@ struct TxnState : std::enable_shared_from_this<TxnState> {
   // For a lock that is written or refreshed now.  A TTL counts from start_ts.
   uint64_t LockTtlMs() const;
   CancelCheck WhenAbandoned();
+  StopFlag WhenInterrupted() { return {shared_from_this(), &interrupted}; }
 
   TxnContext* const context;
   const TxnOptions options;
@@ -52,6 +53,8 @@ struct TxnState : std::enable_shared_from_this<TxnState> {
 
   Phase phase = Phase::kActive;
   WriteBuffer buffer;
+  // Lies between the buffer and the snapshot; see AsyncTxn::CacheLockedValues.
+  std::optional<WriteBuffer> locked_values;
   std::string primary;  // A wire key; empty until the first lock.
   uint64_t for_update_ts = 0;
   // Fair locking has raised for_update_ts to another transaction's commit_ts, which may be one more
@@ -60,6 +63,9 @@ struct TxnState : std::enable_shared_from_this<TxnState> {
   bool ahead_of_pd = false;
   Heartbeat heartbeat;
   bool abandoned = false;
+  std::atomic<bool> interrupted = false;
+  bool may_commit = false;  // A request that can decide the transaction has been sent.
+  bool only_reads = true;   // The buffer holds nothing but the keys of check_reads.
 
   // Of a pipelined transaction.
   uint64_t generation = 0;  // The number of flushes.

@@ -33,11 +33,14 @@ class Watcher::Impl {
         random_(static_cast<uint64_t>(runtime_->clock().Wall().nanos), "watch") {}
 
   ~Impl() {
-    runtime_->Wait<bool>([this](Callback<bool> done) {
+    const auto stop = [this](Callback<absl::Status> done) {
       watch_.reset();
-      std::move(done)(true);
-    });
+      std::move(done)(absl::OkStatus());
+    };
+    runtime_->Wait<absl::Status>(stop).IgnoreError();
   }
+
+  const ForkGuard& fork_guard() const { return runtime_->fork_guard(); }
 
   absl::Status Start(const WatchOptions& options) {
     const WatchContext context{.strand = &runtime_->strand(),
@@ -53,25 +56,43 @@ class Watcher::Impl {
   }
 
   AsyncWatch::Events Next(std::chrono::milliseconds timeout) {
-    if (!pending_.valid()) {
-      std::promise<AsyncWatch::Events> promise;
-      pending_ = promise.get_future();
-      runtime_->strand().Post([this, promise = std::move(promise)]() mutable {
-        watch_->Next([promise = std::move(promise)](AsyncWatch::Events events) mutable {
-          promise.set_value(std::move(events));
-        });
-      });
-    }
+    RETURN_IF_ERROR(fork_guard().Check());
+    Request();
     timeout = std::clamp<std::chrono::milliseconds>(timeout, {}, kMaxTimeout);
     if (pending_.wait_for(timeout) != std::future_status::ready) return std::vector<WatchEvent>();
     return pending_.get();
   }
 
+  void WhenReady(Task ready) {
+    if (fork_guard().inherited()) return std::move(ready)();
+    Request();
+    runtime_->strand().Post([this, ready = std::move(ready)]() mutable {
+      if (!reading_) return std::move(ready)();
+      on_ready_ = std::move(ready);
+    });
+  }
+
   std::string Obstacle() {
-    return runtime_->Wait<std::string>([this](auto done) { std::move(done)(watch_->Obstacle()); });
+    auto obstacle = runtime_->Wait<absl::StatusOr<std::string>>(
+        [this](auto done) { std::move(done)(watch_->Obstacle()); });
+    return obstacle.value_or(std::string(Message(obstacle.status())));
   }
 
  private:
+  void Request() {
+    if (pending_.valid()) return;
+    std::promise<AsyncWatch::Events> promise;
+    pending_ = promise.get_future();
+    runtime_->strand().Post([this, promise = std::move(promise)]() mutable {
+      reading_ = true;
+      watch_->Next([this, promise = std::move(promise)](AsyncWatch::Events events) mutable {
+        reading_ = false;
+        promise.set_value(std::move(events));
+        if (on_ready_) std::exchange(on_ready_, nullptr)();
+      });
+    });
+  }
+
   const std::shared_ptr<TxnRuntime> runtime_;
   const std::optional<RawCodec> raw_;
   DriverCluster cluster_;
@@ -79,10 +100,13 @@ class Watcher::Impl {
   Random random_;
   std::optional<AsyncWatch> watch_;
   std::future<AsyncWatch::Events> pending_;  // Outlasts a Next that times out.
+  // The strand's own.
+  bool reading_ = false;
+  Task on_ready_;
 };
 
 Watcher::Watcher(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Watcher::~Watcher() = default;
+Watcher::~Watcher() { DeleteUnlessInherited()(impl_.release()); }
 
 absl::StatusOr<std::unique_ptr<Watcher>> Watcher::Open(const TxnClientOptions& client,
                                                        const WatchOptions& options) {
@@ -131,6 +155,8 @@ absl::Status Watcher::ReleaseGcHold(const TxnClientOptions& client, const std::s
 absl::StatusOr<std::vector<WatchEvent>> Watcher::Next(std::chrono::milliseconds timeout) {
   return impl_->Next(timeout);
 }
+
+void Watcher::WhenReady(Task ready) { impl_->WhenReady(std::move(ready)); }
 
 std::string Watcher::Obstacle() { return impl_->Obstacle(); }
 

@@ -3,6 +3,7 @@
 #include "client/txn/runtime.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/thread_executor.h"
 #include "lib/env/posix/threads.h"
 
 namespace tikv::client {

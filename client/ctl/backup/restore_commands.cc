@@ -6,6 +6,7 @@
 #include "backup/migration/migrate.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
+#include "client/admin/typed_key.h"
 #include "client/ctl/backup/remote_cluster.h"
 #include "client/ctl/backup/workspace.h"
 #include "lib/base/bytes.h"
@@ -29,11 +30,9 @@ absl::StatusOr<std::optional<KeySelection>> SelectionOf(const BackupCommand& com
     return std::nullopt;
   for (std::string* key : {&keys.prefix, &keys.to_prefix, &keys.range.start, &keys.range.end}) {
     constexpr size_t kMaxKeyBytes = 4096;
-    const std::optional<std::string> bytes = command.hex ? Unhex(*key) : *key;
-    if (!bytes) return InvalidArgument("\"{}\" is not hex", Printable(*key));
-    if (bytes->size() > kMaxKeyBytes)
+    ASSIGN_OR_RETURN(*key, ParseTypedKey(*key, command.hex));
+    if (key->size() > kMaxKeyBytes)
       return InvalidArgument("a prefix or bound has up to {} bytes", kMaxKeyBytes);
-    *key = *bytes;
   }
   if (!RangeSet::Before(keys.range.start, keys.range.end))
     return InvalidArgument("--start must be less than --end");

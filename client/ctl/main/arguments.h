@@ -7,6 +7,8 @@
 
 namespace tikv::client {
 
+inline constexpr int kUsageExit = 2;
+
 inline constexpr const char* kCommonFooter =
     "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
     "--help.";
@@ -15,7 +17,11 @@ inline constexpr const char* kKeyspaceHelp = "Name of a keyspace; implies API ve
 // An unset shell variable must not select the latest backup, all keys, or no encryption.
 inline std::string NotEmpty(const std::string& text) { return text.empty() ? "it is empty" : ""; }
 
+// --hex, --escaped and --literal.
+void AddSpellingFlags(CLI::App* cmd, DataFormat* format);
+
 // Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
+void AddRaw(CLI::App& app, Common* common, absl::Status* result);
 void AddTxn(CLI::App& app, Common* common, absl::Status* result);
 void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
 void AddWatch(CLI::App& app, Common* common, absl::Status* result);

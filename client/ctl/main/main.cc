@@ -11,7 +11,6 @@
 #include "client/ctl/keyspace_command.h"
 #include "client/ctl/main/arguments.h"
 #include "client/ctl/playground.h"
-#include "client/ctl/raw_command.h"
 #include "client/ctl/trace_command.h"
 #include "lib/base/build_info.h"
 #include "lib/base/status.h"
@@ -20,8 +19,6 @@
 
 namespace tikv::client {
 namespace {
-
-constexpr int kUsageExit = 2;
 
 // A server that refuses a TLS handshake just closes the connection, so the error alone does not
 // point at certificates. Returns advice to append to it, or "".
@@ -80,57 +77,6 @@ void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
       "/tmp/cluster --pd-port 3379\nCtrl-C stops the cluster and keeps its data; run the same "
       "command again to resume.");
   cmd->callback([=] { *result = RunPlayground(*options); });
-}
-
-void AddRaw(CLI::App& app, Common* common, absl::Status* result) {
-  auto c = std::make_shared<RawCommand>();
-  auto ttl = std::make_shared<int64_t>(0);
-  CLI::App* raw = app.add_subcommand("raw", "Read and write raw keys")->require_subcommand(1);
-  raw->add_option("--cf", c->options.column_family, "Column family: default, lock or write");
-  raw->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->check(NotEmpty);
-  raw->add_flag("--hex", c->hex, "Keys and values are given and printed in hex");
-
-  const auto verb = [=](const char* name, const char* help) {
-    CLI::App* cmd = raw->add_subcommand(name, help);
-    cmd->callback([=] {
-      c->verb = name;
-      c->json = common->json();
-      c->options.ttl = std::chrono::seconds(*ttl);
-      auto client = common->Connect(c->keyspace);
-      *result = client.ok() ? PrintRaw(RunRaw(client->get(), *c), c->json) : client.status();
-    });
-    cmd->footer(kCommonFooter);
-    return cmd;
-  };
-  raw->footer(
-      "Examples:\n"
-      "  tikv-ctl raw put hello world\n"
-      "  tikv-ctl raw put --ttl 60 hello world --api-version v1ttl\n"
-      "  tikv-ctl raw get hello -o json\n"
-      "  tikv-ctl raw scan a b --limit 10\n"
-      "  tikv-ctl raw cas hello moon --expect world");
-  CLI::App* get = verb("get", "Print the value of a key");
-  get->add_option("key", c->key)->required();
-  CLI::App* put = verb("put", "Set a key to a value");
-  put->add_option("key", c->key)->required();
-  put->add_option("value", c->value)->required();
-  put->add_option("--ttl", *ttl, "Time to live in seconds; 0: no expiry")
-      ->check(CLI::Range(int64_t{0}, int64_t{1} << 40));
-  CLI::App* del = verb("delete", "Delete a key");
-  del->add_option("key", c->key)->required();
-  CLI::App* scan = verb("scan", "Print the keys and values of a range, in order");
-  scan->add_option("start", c->key, "Start key; empty: from the first key");
-  scan->add_option("end", c->end, "End key, exclusive; empty: to the last key");
-  scan->add_option("--limit", c->limit, "Maximum number of keys")->capture_default_str();
-  scan->add_flag("--reverse", c->reverse, "Scan in descending order");
-  scan->add_flag("--keys-only", c->options.key_only, "Print keys without values");
-  CLI::App* cas = verb("cas", "Compare and swap: set a key only if it has the expected value");
-  cas->add_option("key", c->key)->required();
-  cas->add_option("value", c->value)->required();
-  auto* expected = cas->add_option("--expect", c->expected, "Expected current value");
-  auto* absent = cas->add_flag("--absent", c->expect_absent, "Expect the key not to exist");
-  expected->excludes(absent);
-  cas->require_option(1, 0);
 }
 
 void AddCluster(CLI::App& app, Common* common, absl::Status* result) {
@@ -253,6 +199,14 @@ void AddTrace(CLI::App& app, Common* common, absl::Status* result) {
   });
 }
 
+// For --detailed-exit-codes.
+int DetailedExitCode(const absl::Status& failure) {
+  if (failure == absl::AbortedError("")) return 3;  // From PrintRaw.
+  const FailureCause cause = CauseOf(failure);
+  if (cause == FailureCause::kUnavailable || cause == FailureCause::kTimeout) return 4;
+  return cause == FailureCause::kUndetermined ? 5 : 1;
+}
+
 int Main(int argc, char** argv) {
   Common common;
   absl::Status result;
@@ -282,6 +236,10 @@ int Main(int argc, char** argv) {
   app.add_option("--cert", common.cert, "Client certificate (PEM)")->envname("TIKV_CTL_CERT");
   app.add_option("--key", common.key, "Key of the client certificate (PEM)")
       ->envname("TIKV_CTL_KEY");
+  bool detailed_exit_codes = false;
+  app.add_flag("--detailed-exit-codes", detailed_exit_codes,
+               "Exit with 3 for a missing key or a failed swap, 4 if the cluster does not answer, "
+               "and 5 if a write's outcome is unknown");
   AddPlayground(app, &common, &result);
   AddRaw(app, &common, &result);
   AddTxn(app, &common, &result);
@@ -330,10 +288,21 @@ int Main(int argc, char** argv) {
   if (!Message(result).empty()) {
     fmt::print(stderr, "tikv-ctl: {}{}\n", Message(result), TlsHint(common, result));
   }
+  return detailed_exit_codes ? DetailedExitCode(result) : 1;
+}
+
+// Output that did not arrive is a failure, whichever command has printed it.
+int MainWithCheckedOutput(int argc, char** argv) try {
+  const int code = Main(argc, argv);
+  if (code == 1 || (std::fflush(stdout) == 0 && std::ferror(stdout) == 0)) return code;
+  std::perror("tikv-ctl: cannot write the output");
+  return 1;
+} catch (const std::system_error& error) {  // From fmt::print.
+  std::fprintf(stderr, "tikv-ctl: %s\n", error.what());
   return 1;
 }
 
 }  // namespace
 }  // namespace tikv::client
 
-int main(int argc, char** argv) { return tikv::client::Main(argc, argv); }
+int main(int argc, char** argv) { return tikv::client::MainWithCheckedOutput(argc, argv); }

@@ -1,4 +1,4 @@
-#include "client/ctl/txn_command.h"
+#include "client/ctl/inspect_command.h"
 
 #include <ctime>
 #include <map>
@@ -6,6 +6,7 @@
 
 #include "client/admin/pd_api.h"
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/command_line.h"
 #include "client/txn/inspect.h"
 #include "client/txn/runtime.h"
 #include "lib/base/status.h"
@@ -39,51 +40,20 @@ std::string FieldText(const json& object, const char* name) {
   return value.is_string() ? value.get<std::string>() : CellOf(value);
 }
 
-class TxnRunner {
+class Inspector {
  public:
-  TxnRunner(const std::shared_ptr<TxnRuntime>& runtime, const TxnCommand& command)
+  Inspector(const std::shared_ptr<TxnRuntime>& runtime, const InspectCommand& command)
       : runtime_(runtime.get()), client_(runtime), c_(command) {}
 
   absl::StatusOr<RawOutput> Run() {
-    if (c_.verb == "put" || c_.verb == "delete") return Write(c_.verb == "put");
-    ASSIGN_OR_RETURN(const std::string key, c_.Parse(c_.key));
-    ASSIGN_OR_RETURN(const std::string end, c_.Parse(c_.end));
-    if (c_.verb == "mvcc") return ShowVersions(key);
-    if (c_.verb == "locks") return ShowLocks(key, end);
-    ASSIGN_OR_RETURN(const Snapshot snapshot,
-                     c_.at == 0 ? client_.GetSnapshot() : client_.GetSnapshot(c_.at));
-    if (c_.verb == "get") {
-      ASSIGN_OR_RETURN(const std::optional<std::string> value, snapshot.Get(key));
-      return c_.Value(key, value);
-    }
-    ASSIGN_OR_RETURN(const auto pairs,
-                     snapshot.Scan({key, end, c_.reverse, c_.key_only}, c_.limit));
-    return c_.Pairs(pairs, c_.key_only);
+    ASSIGN_OR_RETURN(const std::string key, c_.ParseKey(c_.key));
+    ASSIGN_OR_RETURN(const std::string end, c_.ParseKey(c_.end));
+    return c_.verb == "mvcc" ? ShowVersions(key) : ShowLocks(key, end);
   }
 
  private:
   std::string ShowWireKey(std::string_view key) const {
     return c_.Show(runtime_->context()->codec->User(key));
-  }
-
-  absl::StatusOr<RawOutput> Write(bool put) {
-    if (put && c_.words.size() % 2 != 0) {
-      return InvalidArgument("key \"{}\" has no value", Printable(c_.words.back()));
-    }
-    std::vector<std::string> words;
-    for (const std::string& word : c_.words) {
-      ASSIGN_OR_RETURN(words.emplace_back(), c_.Parse(word));
-    }
-    const auto write = [&](Transaction& txn) {
-      for (size_t i = 0; i < words.size(); i += put ? 2 : 1) {
-        RETURN_IF_ERROR(put ? txn.Put(words[i], words[i + 1]) : txn.Delete(words[i]));
-      }
-      return absl::OkStatus();
-    };
-    const auto patience =
-        std::chrono::ceil<std::chrono::milliseconds>(runtime_->context()->timeout);
-    RETURN_IF_ERROR(client_.Run(write, {.retry_timeout = patience}));
-    return c_.Ok();
   }
 
   // `record`: a lock or a version.  `long_values`: by start_ts.
@@ -132,9 +102,14 @@ class TxnRunner {
   absl::StatusOr<RawOutput> ShowLocks(const std::string& start, const std::string& end) {
     using Result = absl::StatusOr<std::vector<kvrpcpb::LockInfo>>;
     ASSIGN_OR_RETURN(const uint64_t now, client_.CurrentTimestamp());
-    ASSIGN_OR_RETURN(const auto locks, runtime_->Wait<Result>([&](auto done) {
-      ListLocks(runtime_->context(), start, end, now, c_.limit, std::move(done));
+    ASSIGN_OR_RETURN(auto locks, runtime_->Wait<Result>([&](auto done) {
+      ListLocks(runtime_->context(), start, end, now, c_.limit + 1, std::move(done));
     }));
+    if (locks.size() > c_.limit) {
+      locks.resize(c_.limit);
+      if (!ErrorsMixWithOutput())
+        fmt::print(stderr, "tikv-ctl: there are more than {} locks; raise --limit\n", c_.limit);
+    }
     std::string lines;
     std::vector<std::vector<std::string>> rows;
     rows.push_back({"KEY", "TYPE", "START TS", "AGE MS", "TTL MS", "PRIMARY"});
@@ -157,14 +132,14 @@ class TxnRunner {
 
   TxnRuntime* const runtime_;
   TxnClient client_;
-  const TxnCommand& c_;
+  const InspectCommand& c_;
 };
 
 }  // namespace
 
-absl::StatusOr<RawOutput> RunTxn(const std::shared_ptr<TxnRuntime>& runtime,
-                                 const TxnCommand& command) {
-  return TxnRunner(runtime, command).Run();
+absl::StatusOr<RawOutput> RunInspect(const std::shared_ptr<TxnRuntime>& runtime,
+                                     const InspectCommand& command) {
+  return Inspector(runtime, command).Run();
 }
 
 }  // namespace tikv::client

@@ -1,4 +1,4 @@
-// `tikv-ctl raw get|put|delete|scan|cas`.
+// How tikv-ctl reads and prints keys and values.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "client/admin/printable.h"
+#include "client/admin/typed_key.h"
 #include "client/raw_client.h"
 
 namespace tikv::client {
@@ -19,31 +20,19 @@ struct RawOutput {
 
 // How commands read and print keys and values.
 struct DataFormat {
-  absl::StatusOr<std::string> Parse(const std::string& text) const;
+  absl::StatusOr<std::string> ParseKey(const std::string& text) const;
+  // Takes backslashes literally unless told otherwise.
+  absl::StatusOr<std::string> ParseValue(const std::string& text) const;
   std::string Show(std::string_view bytes) const;
-  // The output of get, of scan and of a write.
+  // The output of get, of scan, of cas and of a write.
   RawOutput Value(const std::string& key, const std::optional<std::string>& value) const;
   RawOutput Pairs(const std::vector<KeyValue>& pairs, bool key_only) const;
+  RawOutput Swap(const SwapResult& result) const;
   RawOutput Ok() const;
 
   bool hex = false;
   bool json = false;
+  Escapes escapes = Escapes::kUnstated;
 };
-
-// One raw command as typed.
-struct RawCommand : DataFormat {
-  std::string verb;  // get, put, delete, scan, cas
-  std::string keyspace;
-  std::string key;
-  std::string value;           // put and cas
-  std::string end;             // scan
-  std::string expected;        // cas
-  bool expect_absent = false;  // cas
-  bool reverse = false;
-  uint32_t limit = 100;
-  RawOptions options;
-};
-
-absl::StatusOr<RawOutput> RunRaw(RawClient* client, const RawCommand& command);
 
 }  // namespace tikv::client

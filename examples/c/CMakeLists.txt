@@ -1,0 +1,5 @@
+cmake_minimum_required(VERSION 3.25)
+project(transfer LANGUAGES C)
+find_package(Tikv REQUIRED)
+add_executable(transfer transfer.c)
+target_link_libraries(transfer tikv::tikv)
