@@ -66,7 +66,7 @@ func groups() []group {
 		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
 		loads(3),
-	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), feedLines(), tenantLines(), []group{
+	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), feedLines(), tenantLines(), clientLines(), []group{
 		sqlLines(),
 		{lines: []line{{"backup", backupAndRestore}, {"encryption", encryptedPuts}}},
 		{lines: []line{
@@ -216,6 +216,7 @@ func failure(line string, err error) Result {
 // shown are the values of a printed line, in order; others are in the file only.
 var shown = []struct{ key, format string }{
 	{"cpu_us_per_op", "%.1f us CPU"}, {"pd_cpu_us_per_op", "PD %.2f"}, {"client_cpu_us_per_op", "client %.1f"},
+	{"other_client_cpu_us_per_op", "the other client %.1f"},
 	{"cpu_ns_per_row", "%.0f ns a row"}, {"times_the_cpu", "%.1f times the CPU"}, {"more_rss_mb", "%+.0f MB"},
 	{"times_the_p99", "%.1f times the p99 without the scan"},
 	{"fill_mib_per_second", "filled at %.1f MiB/s"}, {"flushed_bytes", "%.0f B flushed"},

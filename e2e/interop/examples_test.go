@@ -28,7 +28,7 @@ func TestExamples(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	for _, language := range []struct{ chapter, folder string }{
-		{"C++", "cpp"}, {"Go", "go"}, {"Rust", "rust"}, {"Java", "java"}, {"Python", "python"},
+		{"C++", "cpp"}, {"Plain C", "c"}, {"Go", "go"}, {"Rust", "rust"}, {"Java", "java"}, {"Python", "python"},
 	} {
 		t.Run(language.folder, func(t *testing.T) {
 			e := buildExample(t, language.chapter, language.folder, c.PDAddrs())
@@ -64,7 +64,7 @@ func buildExample(t *testing.T, chapter, folder, pd string) *example {
 	e := &example{dir: t.TempDir()}
 	require.NoError(t, os.CopyFS(e.dir, os.DirFS(filepath.Join(examples, folder))))
 	local := strings.NewReplacer("127.0.0.1:2379", pd, "$HOME/tikv", t.TempDir(),
-		"make install PREFIX=", "cmake --install "+buildDir+" --prefix ") // The build has been done.
+		"make install-client PREFIX=", "cmake --install "+buildDir+" --component client --prefix ") // The build has been done.
 	for _, block := range blocks[:len(blocks)-1] {
 		output, err := e.shell(t, local.Replace(block)).CombinedOutput()
 		require.NoError(t, err, "%s%s", block, output)

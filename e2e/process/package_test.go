@@ -36,6 +36,7 @@ func checkInstalled(t *testing.T, prefix string) {
 	pd := fmt.Sprintf("--pd=127.0.0.1:%d", port)
 	mustRun(t, prefix, ctlPath(), pd, "raw", "put", "hello", "world")
 	require.Equal(t, "world\n", mustRun(t, prefix, ctlPath(), pd, "raw", "get", "hello"))
+	checkLibraries(t, prefix, fmt.Sprintf("127.0.0.1:%d", port))
 	p.interrupt(t)
 
 	version, err := os.ReadFile("../../VERSION")
@@ -59,6 +60,21 @@ func checkInstalled(t *testing.T, prefix string) {
 	require.Equal(t, []string{"put"}, complete("tikv-ctl", "--pd", "x:1", "raw", "p"))
 	require.Equal(t, []string{"--timeout", "--ttl"}, complete("tikv-ctl", "raw", "put", "--t"))
 	require.Contains(t, complete("tikv-server", "--data"), "--data-dir")
+}
+
+// checkLibraries builds the examples with pkg-config and with CMake, the one in C++ as a shared library.
+func checkLibraries(t *testing.T, prefix, pd string) {
+	t.Helper()
+	examples, err := filepath.Abs("../../examples")
+	require.NoError(t, err)
+	require.Equal(t, "alice=90 bob=110\nalice=80 bob=120\nalice=70 bob=130\n", mustRun(t, t.TempDir(), "bash", "-ec", `
+		export PKG_CONFIG_PATH=$0/lib/pkgconfig LD_LIBRARY_PATH=$0/lib
+		cc -Wall -Wextra -Werror -o c "$1/c/transfer.c" $(pkg-config --cflags --libs tikv)
+		c++ -std=c++20 -shared -fPIC -Wl,--no-undefined -o plugin.so "$1/cpp/transfer.cc" $(pkg-config --cflags --libs tikv-client)
+		c++ -o cpp ./plugin.so
+		cmake -S "$1/c" -B build -DCMAKE_PREFIX_PATH="$0" >log
+		cmake --build build >log
+		for program in ./c ./cpp build/transfer; do $program "$2"; done`, prefix, examples, pd))
 }
 
 func TestPackages(t *testing.T) {

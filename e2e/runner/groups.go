@@ -134,8 +134,8 @@ var basicGroups = []Group{{
 			1798012100, 1798014403, 1798043912, 1798045388, 1798050304, 1798058404, 1798067969, 1798074775, 1798076618,
 			1798077099, 1798078927),
 		regressionSeeds("--api txn", 1798350550, 5550057, 631000406),
-		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552, 77010187, 77010575),
-		regressionSeeds("--drill", 5043, 5095, 6015, 7067),
+		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552, 77010187, 77010575, 731000056),
+		regressionSeeds("--drill", 5043, 5095, 6015, 7067, 8085),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
 	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,
@@ -173,7 +173,7 @@ var basicGroups = []Group{{
 			`'^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty|^large/txn/get' ` +
 			`&& "$GO_BIN/bench" report "$OUT/bench-smoke/1.json"`},
 		{Name: "go", Packages: "runner bench sql/suite process/history process/network process/ports process/raw process/chaos process/dataset process/feed"},
-		{Name: "build_scripts", Packages: "platforms", Skip: "TestDebian"},
+		{Name: "build_scripts", Packages: "platforms", Skip: "TestDebian|TestPython"},
 		{Name: "power_model", Packages: "power", Skip: powerCuts + "|TestReplay"},
 		{Name: "sql_families", Packages: "sql", Run: "TestFamilies"},
 		{Name: "tidy", Command: "python3 -B tidy/tidy_test.py -v"},
@@ -298,7 +298,7 @@ var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
 	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ examples/ docs/develop/clients.md"),
 	Debian:  clientPackages,
-	Targets: serversAnd("rpc-test-server"),
+	Targets: serversAnd("rpc-test-server libtikv"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
 		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
@@ -310,9 +310,9 @@ var clientGroups = []Group{{
 		{Name: "rpc_stacks", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
 	},
 }, {
-	Name: "apps", About: "the C++ driver, JuiceFS, go-ycsb and etcdctl", Minutes: 2, ColdMinutes: 4,
-	Paths:  words("client/ pd/service/etcd/ e2e/interop/"),
-	Debian: words("etcd-client"), Targets: serversAnd("driver-test txn-driver-test"), GoPrograms: words("interop/ycsb"),
+	Name: "apps", About: "the C++ driver, the C library, JuiceFS, go-ycsb and etcdctl", Minutes: 3, ColdMinutes: 4,
+	Paths:  words("client/ lib/rpc/client pd/service/etcd/ e2e/interop/ e2e/bindings/"),
+	Debian: words("etcd-client"), Targets: serversAnd("driver-test txn-driver-test c-api-test"), GoPrograms: words("interop/ycsb"),
 	Suites: []Suite{
 		{Name: "juicefs", Packages: "interop/juicefs", Args: "-pd=@PD", Load: Core, Cluster: `-stores 3 -store-config "
 			coprocessor.region-max-keys = 1500
@@ -328,8 +328,24 @@ var clientGroups = []Group{{
 		{Name: "driver_v1", Cluster: "-stores 3 -split driver/5", Command: `"$BIN/driver-test" v1 @PD`},
 		{Name: "driver_v1ttl", Cluster: withTTL, Command: `"$BIN/driver-test" v1ttl @PD`},
 		{Name: "driver_v2", Cluster: withAPIV2, Command: `"$BIN/driver-test" v2 @PD`},
+		{Name: "c_api", Cluster: withAPIV2, Command: `"$BIN/c-api-test" @PD`, Load: Core},
+		{Name: "c_abi", Command: `bindings/abi "$BIN/libtikv.so"`},
 		{Name: "etcdctl", Cluster: "-stores 1", Command: "cd interop/etcdctl && ./run @PD"},
 	},
+}, {
+	Name: "python", About: "the Python package, also under faults", Minutes: 4, ColdMinutes: 3,
+	Paths: words("client/ lib/rpc/client docs/develop/python.md docs/develop/recipes.md"), Debian: words("procps"),
+	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"), Prepare: []string{"e2e/bindings/environment"},
+	Suites: []Suite{
+		{Name: "pytest", Load: Core, Command: `TIKV_CTL="$BIN/tikv-ctl" HYPOTHESIS_STORAGE_DIRECTORY="$OUT/hypothesis" ` +
+			`../build/bindings/bin/python -B -m pytest -v -p no:cacheprovider bindings`},
+		chaos("chaos_python", `-minutes 1 -load txn -python "../build/bindings/bin/python bindings/chaos_client.py"`),
+		{Name: "tenant", Packages: "bindings", Args: bin},
+	},
+}, {
+	Name: "python-install", About: "each way to install the Python package; needs root, and micromamba for five Pythons", Minutes: 5, ColdMinutes: 5,
+	Paths: words("client/python/ client/deps.txt cmake/"), Targets: servers, Prepare: []string{"make -s wheel"},
+	Suites: []Suite{{Name: "install", Packages: "platforms", Run: "TestPython", Args: bin, Load: Alone, Timeout: 2 * defaultTimeout}},
 }, {
 	Name: "tenant-clients", About: "the Go, Rust, Java and Python clients, JuiceFS and Milvus as tenants", Minutes: 4, ColdMinutes: 8,
 	Paths: tenantPaths, Debian: clientPackages, Targets: servers,
@@ -366,6 +382,14 @@ var sanitizerGroups = []Group{{
 	Name: "sanitizers-operator", About: "the same for the rest of the operator", Minutes: 7, ColdMinutes: 5,
 	Paths: words("operator/"), Debian: clang, Preset: "asan",
 	Unit: "^operator_[^r]", UnitParts: 4,
+}, {
+	Name: "c-sanitizers", About: "the C library under ASan, UBSan and TSan, against real servers", Minutes: 1, ColdMinutes: 9,
+	Paths: words("client/c/ client/txn/ client/driver/ lib/rpc/client"), Debian: clang, Targets: servers,
+	Prepare: []string{"cmake/build asan c-api-test", "cmake/build tsan c-api-test"},
+	Suites: []Suite{
+		{Name: "asan", Cluster: withAPIV2, Command: `../build/asan/bin/c-api-test '--gtest_filter=CApi.*' @PD`, Load: Core},
+		{Name: "tsan", Cluster: withAPIV2, Command: `../build/tsan/bin/c-api-test '--gtest_filter=CApi.*' @PD`, Load: Core},
+	},
 }, {
 	Name: "fuzz", About: "every fuzz target's corpus, and ten seconds of libFuzzer on each", Minutes: 3, ColdMinutes: 9,
 	Paths:  words("e2e/fuzz/ lib/rpc/ lib/http/ lib/config/ server/codec/ server/service/ server/coprocessor/ pd/service/"),

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-var allPrograms = serversAnd("tikv-operator kubectl-tikv")
+var allPrograms = serversAnd("tikv-operator kubectl-tikv libtikv")
 
 var deploymentGroups = []Group{{
 	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 6, ColdMinutes: 3,

@@ -46,6 +46,9 @@ func longGroups() []Group {
 		Suites: []Suite{{Name: "churn", Packages: "conformance/kv/availability", Run: "TestChurn", Args: bin + "-churn=3m -churn-slowdown=20 $ARGS",
 			Exec: `TSAN_OPTIONS="exitcode=0 suppressions=$ROOT/cmake/tsan.supp"`}},
 	}, {
+		Name: "export", About: "ten million rows out of and into a cluster with tikv-ctl", Minutes: 12, ColdMinutes: 1, Targets: servers,
+		Suites: []Suite{process("round_trip", "TestCtlRoundTrip", "-export-rows=10000000").with(Alone)},
+	}, {
 		Name: "no-unity", About: "that every source compiles by itself", Minutes: 1, ColdMinutes: 40,
 		Debian: words("python3"),
 		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},

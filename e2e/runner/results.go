@@ -36,14 +36,15 @@ var (
 	goResult     = regexp.MustCompile(`--- (PASS|FAIL|SKIP): (\S+) \([\d.]+s\)$`)
 	gtestResult  = regexp.MustCompile(`\[ +(OK|FAILED|SKIPPED) +\] ([^\s,]+).* \(\d+ ms\)$`)
 	pythonResult = regexp.MustCompile(`^\w+ \((\S+)\) \.\.\. (ok|FAIL|ERROR|skipped) ?(.*)`)
+	pytestResult = regexp.MustCompile(`^(\S+\.py::.+) (PASSED|FAILED|ERROR|SKIPPED) (.*?) *\[ *\d+%\]$`)
 	statusOf     = map[string]Status{
-		"PASS": Passed, "OK": Passed, "ok": Passed,
+		"PASS": Passed, "PASSED": Passed, "OK": Passed, "ok": Passed,
 		"FAIL": Failed, "FAILED": Failed, "ERROR": Failed,
 		"SKIP": Skipped, "SKIPPED": Skipped, "skipped": Skipped,
 	}
 )
 
-// parseCases reads the verbose output of Go's testing package, GoogleTest and Python's unittest.
+// parseCases reads the verbose output of Go's testing package, GoogleTest, unittest and pytest.
 func parseCases(suite, output string) []Case {
 	var cases []Case
 	add := func(name, word, reason string) {
@@ -76,6 +77,8 @@ func parseCases(suite, output string) []Case {
 		} else if m := gtestResult.FindStringSubmatch(line); m != nil {
 			add(m[2], m[1], previous)
 		} else if m := pythonResult.FindStringSubmatch(line); m != nil {
+			add(m[1], m[2], m[3])
+		} else if m := pytestResult.FindStringSubmatch(line); m != nil {
 			add(m[1], m[2], m[3])
 		}
 		previous = cmp.Or(strings.TrimSpace(line), previous)

@@ -13,7 +13,7 @@ LAYERS = {
         lib/env/posix lib/config lib/engine lib/log lib/metrics lib/raft lib/sim
         lib/encryption lib/engine/mem lib/http lib/raft/scripts
         lib/engine/rocks lib/objstore lib/raftlog lib/rpc
-        lib/access lib/diagnostics lib/engine/conformance lib/pdchannel lib/rpc/sim
+        lib/access lib/diagnostics lib/engine/conformance lib/pdchannel lib/rpc/client lib/rpc/sim
     """,
     "server": """
         server/codec server/pdclient server/coprocessor/types/tables
@@ -50,7 +50,7 @@ LAYERS = {
         client/driver
         client/txn
         client/watch client/admin
-        backup/port
+        backup/port client/c client/rows
         backup/repository
         backup/cluster
         backup/settings
@@ -58,7 +58,7 @@ LAYERS = {
         backup/log backup/migration
         backup/standby
         client/ctl
-        client/ctl/backup
+        client/ctl/backup client/ctl/data
         client/ctl/main
     """,
     "operator": """

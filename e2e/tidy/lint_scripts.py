@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the usual linters on the Go, Python, JavaScript and shell files that exempt.txt does not list.
 
-Go: gofmt, go vet, staticcheck.  Python: ruff, and mypy outside tests.  Shell: shellcheck.
+Go: gofmt, go vet, staticcheck.  Python: ruff, and mypy outside tests.  Cython: cython-lint.  Shell: shellcheck.
 JavaScript: ESLint, and TypeScript on the JSDoc annotations.
 The linters are installed into the user's cache the first time.
 """
@@ -17,9 +17,9 @@ from pathlib import Path
 from lint_common import CACHE, ROOT, python_tools, tracked_files
 
 STATICCHECK = "v0.7.0"
-PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2"]
+PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2", "pytest==8.4.2", "cython-lint==0.16.7"]
 JAVASCRIPT_TOOLS = ROOT / "e2e/tidy/javascript"
-LANGUAGES = {".go": "go", ".py": "python", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
+LANGUAGES = {".go": "go", ".py": "python", ".pyi": "python", ".pyx": "cython", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
 
 
 def language_of(path: Path) -> str | None:
@@ -87,7 +87,7 @@ def lint_go(files: list[Path], exempt: set[Path]) -> bool:
 def lint_python(files: list[Path]) -> bool:
     tools = python_tools(PYTHON_TOOLS)
     clean = succeeds(tools / "ruff", "check", "--quiet", "--no-cache", *files)
-    sources = [file for file in files if not file.stem.endswith("_test") and "interop" not in file.parts]
+    sources = [file for file in files if not file.stem.endswith("_test") and not {"interop", "bindings"} & set(file.parts)]
     strict = ["--strict", "--no-error-summary", "--scripts-are-modules", f"--cache-dir={CACHE / 'mypy'}"]
     return (not sources or succeeds(tools / "mypy", *strict, *sources)) and clean
 
@@ -110,6 +110,7 @@ def main() -> int:
     results = [
         not files["shell"] or succeeds("shellcheck", *files["shell"]),
         not files["python"] or lint_python(files["python"]),
+        succeeds(python_tools(PYTHON_TOOLS) / "cython-lint", "--no-pycodestyle", *files["cython"]),
         not files["javascript"] or lint_javascript(files["javascript"]),
         not files["go"] or lint_go(files["go"], exempt),
     ]

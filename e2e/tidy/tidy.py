@@ -42,7 +42,8 @@ ADAPTERS = {
 # and folders, by how their paths begin.  The simulator is held to it as the product is.
 EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/engine/rocks/nonblocking_reads.cc",
          "lib/http/c", "lib/http/deadline.h", "lib/http/server.cc",
-         "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
+         "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel_state.h", "lib/rpc/grpc_channel.cc",
+         "lib/rpc/client/pool.cc", "lib/rpc/client_unary.cc", "client/c/", "client/txn/txn_client.cc",
          "lib/rpc/listener.cc", "lib/rpc/loop.", "lib/rpc/mailbox.cc", "lib/rpc/resolver.cc",
          "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc", "lib/tls/peer.cc", "lib/tls/source.cc",
          "client/ctl/", "server/process/cpu_profiler.cc", "pd/node/join.cc", "lib/raft/scripts/", "e2e/",

@@ -12,11 +12,11 @@ from lint_common import ROOT, tracked_files
 
 # What stands before a copy of the version.
 COPY = re.compile(
-    r"(^ *(?:version|appVersion): |\bVERSION(?:=|:-)|--version |\btikv-cpp[-_]"
+    r"(^ *(?:version|appVersion): |^version = \"|\btikvdb-|\bVERSION(?:=|:-)|--version |\btikv-cpp[-_]"
     r"|\b(?:pd-server|tikv-server|tikv-ctl|tikv-operator):)(\d+\.\d+\.\d+)",
     re.MULTILINE,
 )
-PLACES = ("README.md", "Dockerfile", "charts/", "deploy/", "docs/")
+PLACES = ("README.md", "Dockerfile", "charts/", "client/python/pyproject.toml", "deploy/", "docs/")
 ABOUT_OLD_RELEASES = Path("docs/operate/upgrading.md")
 # An example's build file, that of the tests, and the client's version in both.
 CLIENTS = (

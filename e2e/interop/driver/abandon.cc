@@ -33,8 +33,11 @@ absl::Status AbandonTxn(const TxnClientOptions& options, const std::string& stag
   if (stage == "flushed") {
     return runtime->Wait<absl::Status>([&](auto done) { FlushBuffer(txn, std::move(done)); });
   }
-  RETURN_IF_ERROR(
-      runtime->Wait<Prewritten>([&](auto done) { Prewrite(txn, std::move(done)); }).status);
+  RETURN_IF_ERROR(runtime->Wait<absl::Status>([&](auto done) {
+    Prewrite(txn, [done = std::move(done)](const Prewritten& result) mutable {
+      std::move(done)(result.status);
+    });
+  }));
   if (stage != "committed") return absl::OkStatus();
   ASSIGN_OR_RETURN(const uint64_t commit_ts, client.CurrentTimestamp());
   return runtime->Wait<absl::Status>([&](auto done) {

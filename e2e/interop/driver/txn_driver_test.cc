@@ -4,6 +4,8 @@
 //   txn-driver-test PD KEYSPACE STAGE KEY...     see abandon.h
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <iostream>
@@ -98,6 +100,64 @@ class Txn : public testing::Test {
 
   std::unique_ptr<TxnClient> client = Must(TxnClient::Connect(client_options));
 };
+
+TEST_F(Txn, RunDoesNotCommitAfterAReadErrorThatNobodySaw) {
+  for (const bool looks : {false, true}) {
+    const absl::StatusOr<uint64_t> committed = client->RunForTimestamp([&](Transaction& txn) {
+      Iterator it = txn.Iterate(ScanOptions::Prefix(std::string(100'000, 'k')));
+      EXPECT_FALSE(it.Next() || (looks && it.status().ok()));
+      return txn.Put(Low(), "total");
+    });
+    EXPECT_EQ(CauseOf(committed.status()), looks ? FailureCause::kNone : FailureCause::kTooLarge);
+    EXPECT_EQ(Drain(Now().Iterate(ScanOptions::Prefix(Low()))).size(), looks ? 1u : 0u);
+    if (!looks) continue;
+    EXPECT_EQ(Must(Must(client->GetSnapshot(*committed)).Get(Low())), "total");
+    EXPECT_EQ(Must(Must(client->GetSnapshot(*committed - 1)).Get(Low())), std::nullopt);
+  }
+}
+
+TEST_F(Txn, RunEndsAtItsDeadlineOrCancellation) {
+  TxnOptions options{.pessimistic = true, .lock_wait_timeout = std::chrono::hours(1)};
+  Transaction holder = Begin(options);
+  const auto lock = [](Transaction& txn) { return txn.LockKeys({Low()}); };
+  CHECK_OK(lock(holder));
+  options.deadline = std::chrono::steady_clock::now() + milliseconds(50);
+  EXPECT_EQ(CauseOf(client->Run(lock, options)), FailureCause::kTimeout);
+
+  Cancellation cancellation;
+  options.deadline = std::chrono::steady_clock::time_point::max();
+  options.cancellation = &cancellation;
+  const auto cancelled = [&](Transaction& txn) {
+    const std::jthread other([&] { cancellation.Cancel(); });
+    return lock(txn);
+  };
+  EXPECT_EQ(CauseOf(client->Run(cancelled, options)), FailureCause::kCancelled);
+  EXPECT_EQ(CauseOf(client->Begin(options).status()), FailureCause::kCancelled);
+}
+
+TEST_F(Txn, AChildProcessMustConnectOnItsOwn) {
+  Write({{Low(), "v"}});
+  std::optional<Transaction> txn = Begin();
+  auto raw = Must(RawClient::Connect({.pd_endpoints = client_options.pd_endpoints}));
+  auto watcher = Must(Watcher::Open(client_options, {}));
+  if (fork() == 0) {
+    for (const absl::Status& status :
+         {txn->Put(Low(), ""), txn->Commit().status(), client->Begin().status(),
+          client->GetSnapshot().status(), raw->Get("k").status(),
+          watcher->Next(std::chrono::hours(1)).status()}) {
+      EXPECT_EQ(CauseOf(status), FailureCause::kForked);
+    }
+    txn.reset();
+    raw.reset();
+    watcher.reset();
+    EXPECT_EQ(Must(Must(Must(TxnClient::Connect(client_options))->GetSnapshot()).Get(Low())), "v");
+    _exit(HasFailure() ? 1 : 0);
+  }
+  int status = -1;
+  wait(&status);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(Must(txn->Get(Low())), "v");
+}
 
 TEST_F(Txn, EveryModeCommitsAndKeepsOldSnapshots) {
   std::vector<uint64_t> commits;

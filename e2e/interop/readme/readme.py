@@ -72,7 +72,7 @@ def main():
             place = pathlib.Path(folder)
             replace = {"127.0.0.1:2379": args.pd, "$HOME/tikv": str(place / "tikv"),
                        # What `make install` does after building, which has been done.
-                       "make install PREFIX=": f"cmake --install {build} --prefix "}
+                       "make install-client PREFIX=": f"cmake --install {build} --component client --prefix "}
             (place / "hello").mkdir()
             if language == "Rust":  # The versions that interop/rust has compiled already.
                 shutil.copy(ROOT / "e2e/interop/rust/Cargo.lock", place / "hello")

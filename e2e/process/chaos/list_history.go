@@ -37,7 +37,14 @@ type listHistory struct {
 
 	mu    sync.Mutex // Guards out and modes.
 	out   *bufio.Writer
-	modes []modeCounts // As in listModes.
+	modes []modeCounts // As in activeListModes.
+}
+
+func activeListModes() []mode {
+	if *pythonCommand == "" {
+		return listModes
+	}
+	return slices.Concat(listModes, pythonModes)
 }
 
 func newListHistory(bin, dir string) (h *listHistory, err error) {
@@ -49,7 +56,7 @@ func newListHistory(bin, dir string) (h *listHistory, err error) {
 		return nil, err
 	}
 	h.out = bufio.NewWriter(h.file)
-	for _, m := range listModes {
+	for _, m := range activeListModes() {
 		h.modes = append(h.modes, modeCounts{Mode: m.name})
 	}
 	return h, nil
@@ -59,7 +66,7 @@ func (h *listHistory) add(t *listTxn, line []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, _ = h.out.Write(line) // Flush returns the error again.
-	switch counts := &h.modes[slices.Index(listModes, t.mode)]; {
+	switch counts := &h.modes[slices.Index(activeListModes(), t.mode)]; {
 	case t.outcome == outcomeFailed:
 		counts.Failed++
 	case t.outcome == outcomeUnknown:
@@ -70,7 +77,7 @@ func (h *listHistory) add(t *listTxn, line []byte) {
 		counts.Committed++
 	}
 	if t.client.life.dead.Load() {
-		h.modes[slices.Index(listModes, t.mode)].Deaths++
+		h.modes[slices.Index(activeListModes(), t.mode)].Deaths++
 	}
 }
 

@@ -36,10 +36,11 @@ type run struct {
 	network *network.Network
 	record  *recorder
 	client  *raw.Client
-	load    *load     // Unless transactional.
-	txns    *txnLoad  // If so.
-	lists   *listLoad // Beside txns.
-	watcher *watcher  // Of the lists.
+	load    *load       // Unless transactional.
+	txns    *txnLoad    // If so.
+	lists   *listLoad   // Beside txns.
+	watcher *watcher    // Of the lists.
+	python  *pythonLoad // With -python.
 	clocks  *clocks
 	ballast *dataset.Ballast // With small files.
 	tables  string           // Its summary.
@@ -50,6 +51,8 @@ type run struct {
 	patience      time.Duration
 	transactional bool
 }
+
+var pythonCommand = flag.String("python", "", "with -load txn: a command that runs e2e/bindings/chaos_client.py")
 
 func main() {
 	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server, tikv-ctl, check-list-append and libtikv_fault.so")
@@ -67,6 +70,9 @@ func main() {
 	flag.Parse()
 	if *kind != "raw" && (*kind != "txn" || *scenario != "") {
 		fail(errors.New("-load is raw or, without a scenario, txn"))
+	}
+	if *pythonCommand != "" && *kind != "txn" {
+		fail(errors.New("-python needs -load txn"))
 	}
 	logger, props, _ := log.InitLogger(&log.Config{Level: "fatal"}, zap.AddStacktrace(zap.FatalLevel))
 	log.ReplaceGlobals(logger, props)
@@ -171,6 +177,14 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 	} else if r.lists, err = startListLoad(r.cluster.PDAddrs(), lists, r.record, seed, think); err != nil {
 		return nil, err
 	}
+	if *pythonCommand != "" {
+		if err := r.cluster.Split(ctx, r.border(accountKey(bankAccounts/2))); err != nil {
+			return nil, err
+		}
+		if r.python, err = startPythonLoad(*pythonCommand, r.lists, seed); err != nil {
+			return nil, err
+		}
+	}
 	r.clocks = startClocks(r.client.PD(), r.record)
 	return r, r.awaitHealth(time.Minute)
 }
@@ -183,6 +197,9 @@ func (r *run) finish() {
 	}
 	r.record.loadEnds()
 	r.clocks.stop()
+	if r.python != nil {
+		r.python.stop()
+	}
 	if r.transactional {
 		var loads sync.WaitGroup
 		loads.Go(r.txns.stop)

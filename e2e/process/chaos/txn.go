@@ -30,6 +30,7 @@ type mode struct {
 	name                         string
 	pessimistic, async, onePhase bool
 	fair, pipelined              bool // Only in list-append.
+	asyncio                      bool // Only in Python.
 }
 
 // protocol is the mode's commit protocol, as client-go names it.

@@ -1,0 +1,1 @@
+tikv_binary(NAME c-load SOURCES c_load.cc DEPS libtikv)

@@ -1,0 +1,111 @@
+import asyncio
+import inspect
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import tikvdb
+from tikvdb import aio
+
+
+@pytest.fixture
+def run(tikv_cluster, db):
+    async def connected(scenario):
+        async with aio.connect(tikv_cluster.pd) as client:
+            return await scenario(client)
+
+    return lambda scenario: asyncio.run(connected(scenario))
+
+
+@aio.transactional
+async def move(txn, source, target):
+    balances = await asyncio.gather(txn.get(source), txn.get(target))
+    txn.put(source, str(int(balances[0] or 0) - 1))
+    txn.put(target, str(int(balances[1] or 0) + 1))
+
+
+@pytest.mark.parametrize("name", aio.__all__)
+def test_the_api_is_the_same(name):
+    def shape(thing):
+        if inspect.isfunction(thing):
+            return [(p.name, p.kind, p.default) for p in inspect.signature(thing).parameters.values()]
+        return {key: shape(member) for key, member in inspect.getmembers(thing, inspect.isfunction) if key[0] != "_"}
+
+    assert shape(getattr(aio, name)) == shape(getattr(tikvdb, name))
+
+
+def test_tasks_count_exactly(run):
+    async def scenario(db):
+        await asyncio.gather(*(move(db, "a", "b") for _ in range(50)))
+        return [pair async for pair in (await db.snapshot()).scan()]
+
+    assert run(scenario) == [(b"a", b"-50"), (b"b", b"50")]
+
+
+def test_cancelling_a_task_releases_its_locks(run):
+    async def scenario(db):
+        holder, waiter = [await db.transaction(pessimistic=True, lock_timeout=600) for _ in range(2)]
+        await holder.lock(["a"])
+        await waiter.lock(["b"])
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(waiter.get_for_update("a"), 0.05)
+        await db.run(lambda txn: txn.lock(["b"]), pessimistic=True, timeout=15)
+        with pytest.raises(tikvdb.CancelledError):
+            await waiter.commit()
+        await holder.rollback()
+
+    run(scenario)
+
+
+def test_a_cancelled_watch_loses_nothing(run):
+    async def scenario(db):
+        seen = []
+        async with db.watch(prefix="b") as watch:
+            for _ in range(3):
+                await move(db, "a", "b")
+            deadline = time.monotonic() + 60
+            while len(seen) < 3 and time.monotonic() < deadline:
+                task = asyncio.ensure_future(anext(watch))
+                await asyncio.sleep(0)
+                if not task.cancel():
+                    seen += [row.value for row in task.result().rows]
+        return seen + [event async for event in watch]
+
+    assert run(scenario) == [b"1", b"2", b"3"]
+
+
+def test_a_client_outlives_its_loops(tikv_raw_cluster, raw):
+    client = asyncio.run(aio.connect_raw(tikv_raw_cluster.pd))
+    asyncio.run(client.put("k", "v"))
+    descriptors = len(os.listdir("/proc/self/fd"))
+    assert [asyncio.run(client.get("k")) for _ in range(20)] == [b"v"] * 20
+    assert len(os.listdir("/proc/self/fd")) <= descriptors + 1
+
+
+def test_a_conflict_in_a_task_group_is_retried(run, db):
+    holder = db.transaction(pessimistic=True)
+    holder.lock(["k"])
+    attempts = []
+
+    async def body(txn):
+        attempts.append(txn)
+        if len(attempts) == 2:
+            holder.rollback()
+        async with asyncio.TaskGroup() as group:
+            group.create_task(txn.get_for_update("k"))
+
+    run(lambda client: client.run(body, pessimistic=True, lock_timeout=0.05))
+    assert len(attempts) >= 2
+
+
+def test_a_waiting_watch_refuses_another_event_loop(run):
+    async def scenario(db):
+        async with db.watch(prefix="w") as watch:
+            while await watch.poll(0) is not None:
+                pass
+            with ThreadPoolExecutor() as pool, pytest.raises(tikvdb.InvalidStateError):
+                pool.submit(asyncio.run, watch.poll(0)).result()
+
+    run(scenario)
