@@ -25,6 +25,10 @@ nav:
       - Installing: start/installing.md
   - Develop:
       - Clients: develop/clients.md
+      - Python: develop/python.md
+      - Recipes: develop/recipes.md
+      - The C library: develop/c.md
+      - Scripts, export and import: develop/scripts.md
       - Transactions: develop/transactions.md
       - Watching keys: develop/watch.md
       - API versions and keyspaces: develop/keyspaces.md
