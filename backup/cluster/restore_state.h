@@ -42,6 +42,9 @@ struct StandbyState {
   uint64_t position = 0;    // It has all commits up to here: protocol::kStandbyPositionItem.
   uint64_t pending_ts = 0;  // It may have some of the versions up to here, and has no later ones.
   uint64_t raw_ts = 0;      // Its raw keys are as of this time.
+  // The time of an increment that is partly applied, or 0.  That may have cleared ranges, which the
+  // log would not bring back.
+  uint64_t increment_ts = 0;
   std::string source_epoch = {};  // The primary's at the position; "" if that is unknown.
   StandbyOrigin origin = StandbyOrigin::kBackup;
   bool without_access = false;         // It ignores the primary's grants and mode.

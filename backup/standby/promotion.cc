@@ -306,7 +306,8 @@ class Promoter {
       const uint64_t end = std::max(ts, standby().pending_ts);
       ASSIGN_OR_RETURN(const LogIndex index,
                        catalog_.LoadLog(state().source, standby().position, state().generation));
-      if (const uint64_t reach = index.Reach(standby().position); reach > standby().position) {
+      if (const uint64_t reach = index.Reach(standby().position);
+          reach > standby().position && standby().increment_ts == 0) {
         RETURN_IF_ERROR(run_.applier().ApplyLog(index, std::min(reach, end)));
         continue;
       }

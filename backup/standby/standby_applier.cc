@@ -8,6 +8,7 @@
 namespace tikv::client {
 
 absl::Status StandbyApplier::ApplyLog(const LogIndex& index, uint64_t ts) {
+  CHECK_EQ(standby().increment_ts, 0u) << "the log would not restore what an increment has cleared";
   uint64_t bytes = 0;
   for (const PieceId& piece : index.Within(standby().position, ts)) {
     bytes += piece.bytes;
@@ -56,6 +57,8 @@ absl::Status StandbyApplier::ApplyIncrement(const Manifest& increment) {
   ASSIGN_OR_RETURN(const BackupDetails details, repository_.ReadDetails(increment));
   const RestorePlan plan = RestorePlan::Of({{&increment}, increment.ts}, {details}, {});
   RETURN_IF_ERROR(FollowSettings({increment.ts, increment.keyspaces, details.settings}));
+  standby().increment_ts = std::max(standby().increment_ts, increment.ts);
+  if (standby().pending_ts >= increment.ts) RETURN_IF_ERROR(claim_.Save());  // Else Announce saves.
   RETURN_IF_ERROR(LoadFiles(plan, details));
   // The log since the parent may have commits that the primary has lost, as by a rollback of
   // volumes.
@@ -69,6 +72,7 @@ absl::Status StandbyApplier::ApplyIncrement(const Manifest& increment) {
       return OutOfRange("its data differs from that of backup {}", increment.name);
   }
   standby().source_epoch = increment.Epoch().Encode();
+  if (standby().increment_ts == increment.ts) standby().increment_ts = 0;
   return MoveTo(increment.ts, plan);
 }
 

@@ -115,7 +115,8 @@ absl::Status StandbyRun::Rewind(uint64_t ts) {
 
 absl::Status StandbyRun::CrossGap() {
   const uint64_t position = standby().position;
-  for (int listing = 0; listing < 3; ++listing) {  // One may miss what is being merged.
+  // One listing may miss what is being merged.
+  for (int listing = 0; listing < 3 && standby().increment_ts == 0; ++listing) {
     ASSIGN_OR_RETURN(const LogIndex index, catalog_.LoadLog(state().source, position));
     if (index.Reach(position) > position) return absl::OkStatus();
   }

@@ -11,6 +11,7 @@ StandbyStep NextStandbyStep(const RestoreState& state, uint64_t self, const Succ
   const StandbyState& standby = state.standby.value();
   const uint64_t end = succession.EndOf(state.generation);
   if (standby.position < end && standby.pending_ts <= end) {
+    if (standby.increment_ts != 0) return {kCrossGap};
     const uint64_t reach = std::min(log.Reach(standby.position), end);
     if (reach > standby.position) return {kApplyLog, reach};
     return {end != UINT64_MAX || log.End() > standby.position ? kCrossGap : kWait};

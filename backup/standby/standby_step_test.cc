@@ -27,6 +27,13 @@ TEST_F(StandbyStepTest, FollowsTheLogUpToEachGap) {
   EXPECT_EQ(At(50).kind, kWait);
 }
 
+TEST_F(StandbyStepTest, FinishesAnIncrementEvenIfTheLogHasCaughtUp) {
+  const RestoreState state{
+      .phase = RestorePhase::kFollowing,
+      .standby = StandbyState{.position = 15, .pending_ts = 25, .increment_ts = 25}};
+  EXPECT_EQ(NextStandbyStep(state, kSelf, succession_, log_).kind, kCrossGap);
+}
+
 TEST_F(StandbyStepTest, StopsWhereAnotherWasPromoted) {
   succession_.promotions = {{kOther, 25, "epoch"}};
   EXPECT_EQ(At(15), (StandbyStep{kApplyLog, 25}));
