@@ -17,7 +17,7 @@ from pathlib import Path
 from lint_common import CACHE, ROOT, python_tools, tracked_files
 
 STATICCHECK = "v0.7.0"
-PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2", "pytest==8.4.2", "cython-lint==0.16.7"]
+PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2", "pytest==8.4.2", "cython-lint==0.16.7", "cython==3.1.4"]
 JAVASCRIPT_TOOLS = ROOT / "e2e/tidy/javascript"
 LANGUAGES = {".go": "go", ".py": "python", ".pyi": "python", ".pyx": "cython", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
 
