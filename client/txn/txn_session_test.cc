@@ -61,7 +61,9 @@ TEST_F(SessionTest, AnInterruptedCommitFailsOnlyIfItCanNeverHappen) {
          delay += std::chrono::microseconds(100)) {
       CHECK_OK(Open({.commit_mode = mode}));
       ClearLog();
-      strand_->PostAfter(delay, [session = session_] { session->Interrupt(Cancelled("enough")); });
+      const auto interrupt = [session = session_] { session->Interrupt(Cancelled("enough")); };
+      if (delay == Duration(0)) interrupt();  // Before an async commit sends anything.
+      strand_->PostAfter(delay, interrupt);
       const FailureCause cause = *seen.insert(CauseOf(CommitWith({"a", "z"}))).first;
       Settle();
       EXPECT_EQ(Sent("commit z").empty(), cause == FailureCause::kCancelled);
