@@ -269,7 +269,7 @@ TEST(ChangeTest, AllOrNothing) {
             "ratio and threshold do not fit"},
            {R"({"log.level": "info", "log": {"level": "warn"}})", "log.level is given twice"},
            {R"({"a.b.c.d.e.f.g.h.i.j.k.l": 1})", "too many dots in a key"},
-           {"raftstore", "not JSON"},
+           {"raftstore", "not JSON: line 1, column 1: invalid literal"},
            {"[1,2]", "not a JSON object"},
            {R"({"a": [[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]})", "nested too deep"},
        }) {
