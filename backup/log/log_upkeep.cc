@@ -107,7 +107,9 @@ void LogUpkeep::WriteIncrement(uint64_t parent_ts) {
   } else if (!stopping_) {
     progress_.Warn(fmt::format("an increment has failed: {}", Message(made.status())));
   }
-  next_increment_ = cluster_.clock().Now() + (made.ok() ? Duration() : options.hold_gc / 100);
+  const Duration longer = std::max<Duration>(2 * retry_pause_, std::chrono::seconds(5));
+  retry_pause_ = made.ok() ? Duration() : std::min<Duration>(longer, options.hold_gc / 100);
+  next_increment_ = cluster_.clock().Now() + retry_pause_;
 }
 
 }  // namespace tikv::client

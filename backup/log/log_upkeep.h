@@ -45,6 +45,7 @@ class LogUpkeep {
   std::atomic<uint64_t> gc_target_ = 0;
   std::atomic<bool> stopping_ = false;
   std::atomic<MonotonicTime> next_increment_{};  // At the earliest; never while one runs.
+  Duration retry_pause_{};                       // Only the increment's thread uses it.
   BackgroundJob increment_{&cluster_.threads(), "increment"};
   BackgroundJob pass_{&cluster_.threads(), "log-upkeep"};
 };

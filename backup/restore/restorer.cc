@@ -83,7 +83,8 @@ absl::Status Restorer::CompareLog(const RestorePlan& plan, const Checksum& expec
   for (const auto& [ts, ranges] : plan.log_rows) {
     const absl::StatusOr<Checksum> found = MeasureVersions(kTxnPart, ranges, ts, plan.log_ts);
     if (absl::IsOutOfRange(found.status())) {
-      progress_.Note("GC has passed the versions from the log, so only their number was compared");
+      progress_.Note(
+          "the log's versions are older than the safe point, so only their number was compared");
       return absl::OkStatus();
     }
     RETURN_IF_ERROR(found.status());

@@ -88,6 +88,11 @@ class BackupRun {
       return FailedPrecondition("the migration must start over with an empty cluster: {}", why);
     // The cause may be that the cluster has become a standby meanwhile.
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
+    // Or that another run has begun a new chain, which this one can continue.
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
+    if (latest_.contains(kTxnPart) && latest[kTxnPart].Id() != latest_.at(kTxnPart).Id() &&
+        !std::exchange(has_started_over_, true))
+      return Start();
     progress_.Note(fmt::format("making a full backup: {}", why));
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
@@ -223,11 +228,24 @@ class BackupRun {
     RETURN_IF_ERROR(
         registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
     RETURN_IF_ERROR(repository_.Begin(backup));
+    if (parent != nullptr) RETURN_IF_ERROR(GiveWayToNewChain(backup));
     if (options_.name.empty())
       progress_.Note(fmt::format(
           "{} backup as of {}; if it is interrupted, resume it with --name {}",
           backup.incremental() ? "incremental" : "full", TimeText(backup.ts), backup.name));
     return Finish(backup, parent);
+  }
+
+  // A run that begins a chain prunes the old one, unless it sees an increment under way there.  If
+  // it has committed already, it may have looked too early to see this one.
+  absl::Status GiveWayToNewChain(const Manifest& increment) {
+    ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
+    const Manifest& latest = backups[kTxnPart];
+    if ((latest.incremental() ? latest.base : latest.Id()) == increment.base)
+      return absl::OkStatus();
+    RETURN_IF_ERROR(repository_.CheckClaim(increment));
+    RETURN_IF_ERROR(repository_.Remove(increment));
+    return OutOfRange("another run has begun a new chain");
   }
 
   absl::StatusOr<Manifest> Finish(Manifest backup, const Manifest* parent) {
@@ -290,6 +308,7 @@ class BackupRun {
   BackupRegistry registry_{&cluster_, repository_.Id()};
   Tenure tenure_;
   std::map<std::string, Manifest> latest_;  // When this run began.
+  bool has_started_over_ = false;
 };
 
 }  // namespace

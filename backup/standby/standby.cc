@@ -11,6 +11,24 @@ namespace {
 
 constexpr Duration kPollInterval = std::chrono::milliseconds(500);
 
+// Backups may go on while the log stands still.
+absl::StatusOr<RestoreSource> ChooseNewest(const Catalog& catalog) {
+  const Manifest* latest = catalog.LatestWith(kTxnPart, UINT64_MAX);
+  if (latest != nullptr && latest->ts >= catalog.log.End()) {
+    absl::StatusOr<RestoreSource> source = catalog.ChooseSource("", std::nullopt, "");
+    if (source.ok() && source->has_txn) return source;
+  }
+  return catalog.ChooseWithLog(catalog.log.End(), "");
+}
+
+// The choice of an interrupted load.  Fails if that was pruned or cut off by a promotion.
+absl::StatusOr<RestoreSource> ChooseAgain(Catalog* catalog, const RestoreState& load) {
+  catalog->DropAfter(load.log_ts == 0 ? load.ts : load.backup_ts, load.ts);
+  if (load.log_ts != 0) return catalog->ChooseWithLog(load.log_ts, "");
+  catalog->log = {};
+  return ChooseNewest(*catalog);
+}
+
 // Takes one step after another, each by the phase that PD has.
 class Follower {
  public:
@@ -89,7 +107,7 @@ class Follower {
 
   absl::Status Load(bool clear) {
     const bool resumes = state().standby && state().fenced() && !state().follows();
-    ASSIGN_OR_RETURN(const Catalog catalog,
+    ASSIGN_OR_RETURN(Catalog catalog,
                      ChooseCatalog(&repository_, {resumes ? std::to_string(state().source)
                                                           : options_.cluster_id}));
     if (catalog.succession.Primary(catalog.cluster_id) == cluster_.id())
@@ -104,15 +122,18 @@ class Follower {
     if (options_.without_access || (state().standby && run_.standby().without_access))
       options.access = AccessChoice::kSkip;
 
-    // The same choice as before, unless that was pruned or cut off by a promotion.
-    Catalog earlier = catalog;
-    earlier.DropAfter(state().backup_ts, state().ts);
-    absl::StatusOr<RestoreSource> source = earlier.ChooseWithLog(state().log_ts, "");
-    if (!resumes || !source.ok()) source = catalog.ChooseWithLog(catalog.log.End(), "");
-    ASSIGN_OR_RETURN(options.source, source);
-    Pin(catalog.cluster_id, options.source.point.ts, /*loading=*/true);
-    const absl::Status loaded =
-        Restore(&cluster_, &repository_, &run_.claim(), options, &progress_).status();
+    // A run that prunes commits its backup first, and reads the pins then.  So it sees this pin, or
+    // the second listing has its backup.
+    Pin(catalog.cluster_id, /*ts=*/1, /*loading=*/true);
+    const absl::Status loaded = [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(catalog, repository_.catalog().Load(catalog.cluster_id));
+      Catalog earlier = catalog;
+      absl::StatusOr<RestoreSource> source = ChooseAgain(&earlier, state());
+      if (!resumes || !source.ok()) source = ChooseNewest(catalog);
+      ASSIGN_OR_RETURN(options.source, source);
+      Pin(catalog.cluster_id, options.source.point.ts, /*loading=*/true);
+      return Restore(&cluster_, &repository_, &run_.claim(), options, &progress_).status();
+    }();
     if (!state().standby)
       repository_.catalog().Unpin(catalog.cluster_id, cluster_.id()).IgnoreError();
     return loaded.ok() ? BeginToFollow() : loaded;

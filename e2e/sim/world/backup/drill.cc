@@ -356,6 +356,13 @@ class Drill {
         if (!Promote(site, Mode::kSwitchover).Wait().ok()) Sleep(Seconds(5));
       }
     }
+    // A failover may have ended the chain.  The log's writer must begin a new one by itself.
+    Demand(Primary(), "back itself up", [this](Program& p) -> absl::Status {
+      ASSIGN_OR_RETURN(auto latest, p.repository()->catalog().Latest(first_.id));
+      return latest[client::kTxnPart].generation == applications_.succession().generation()
+                 ? absl::OkStatus()
+                 : Unavailable("the latest backup is its predecessor's");
+    });
     CatchUp();
   }
 

@@ -96,7 +96,9 @@ Pairs Restores::RestoreTo(const client::Catalog& catalog, std::optional<uint64_t
 
 void Restores::PruneAfterDamage() {
   client::Catalog catalog = bucket_->catalog().Load(folder_).value();
-  const client::Manifest base = *catalog.ChainOf(*catalog.ByTime().back()).value().front();
+  const absl::StatusOr<client::Chain> chain = catalog.ChainOf(*catalog.ByTime().back());
+  if (!chain.ok()) return world_.Violate("I60", std::string(Message(chain.status())));
+  const client::Manifest base = *chain->front();
   const auto is_usable = [&](const auto& named) {
     return !named.second.incremental() && bucket_->CheckPresent(named.second).ok();
   };
