@@ -1,8 +1,10 @@
 #include "client/c/client.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 
+#include <filesystem>
 #include <future>
 #include <thread>
 
@@ -17,15 +19,26 @@ std::vector<std::string> SplitAtCommas(const char* list) {
   return items;
 }
 
+// The files are read again later, when the process may have changed its directory.
+std::string AbsolutePath(const char* given) {
+  std::error_code error;
+  const std::string path = std::filesystem::absolute(CopyOf(given), error);
+  return error ? CopyOf(given) : path;
+}
+
 // `Options`: ClientOptions or TxnClientOptions.
 template <class Options>
 absl::StatusOr<Options> DriverOptions(const tikv_client_options* given) {
   ASSIGN_OR_RETURN(const tikv_client_options c, ReadOptions(given));
   Options options{.pd_endpoints = SplitAtCommas(c.pd),
-                  .ca_path = CopyOf(c.ca_path),
-                  .cert_path = CopyOf(c.cert_path),
-                  .key_path = CopyOf(c.key_path),
+                  .ca_path = AbsolutePath(c.ca_path),
+                  .cert_path = AbsolutePath(c.cert_path),
+                  .key_path = AbsolutePath(c.key_path),
                   .replicas = {.follower_reads = c.follower_reads}};
+  for (const std::string& endpoint : options.pd_endpoints) {
+    if (absl::StartsWithIgnoreCase(endpoint, "https://") && TlsFilesOf(options).empty())
+      return InvalidArgument("{} needs TLS, but no CA certificate was given", endpoint);
+  }
   options.keyspace = CopyOf(c.keyspace);
   if (c.connect_timeout_ms != 0)
     options.connect_timeout = std::chrono::milliseconds(c.connect_timeout_ms);
@@ -91,7 +104,30 @@ void SharedClient::Remove(tikv_future* future) {
   pending_.erase(future);
 }
 
+void SharedClient::AtClose(const Handle* handle, Task release) {
+  {
+    const MutexLock lock(&mutex_);
+    if (!closing_) {
+      releases_.emplace(handle, std::move(release));
+      return;
+    }
+  }
+  std::move(release)();
+}
+
+void SharedClient::Forget(const Handle* handle) {
+  const MutexLock lock(&mutex_);
+  releases_.erase(handle);
+}
+
 void SharedClient::Close() {
+  absl::flat_hash_map<const Handle*, Task> releases;
+  {
+    const MutexLock lock(&mutex_);
+    closing_ = true;
+    releases.swap(releases_);
+  }
+  for (auto& [handle, release] : releases) std::move(release)();
   if (txn_ != nullptr) {
     const auto drained = std::make_shared<std::promise<void>>();
     const std::future<void> waiting = drained->get_future();

@@ -1,6 +1,7 @@
 // The client behind tikv.h, and the objects that come from it.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include <memory>
@@ -12,6 +13,7 @@
 
 namespace tikv::client {
 
+struct Handle;
 using FuturePtr = std::shared_ptr<tikv_future>;
 
 // Futures and other objects keep it alive after Close, so that their calls can fail.  Thread-safe.
@@ -31,6 +33,10 @@ class SharedClient {
   // Close ends the futures that were added and not removed.
   absl::Status Add(const FuturePtr& future);
   void Remove(tikv_future* future);
+  // For an object that holds locks or a thread: Close begins with `release`, unless Forget came
+  // first.
+  void AtClose(const Handle* handle, Task release);
+  void Forget(const Handle* handle);
   // Not on the strand.
   void Close();
 
@@ -43,6 +49,8 @@ class SharedClient {
   std::atomic<bool> closed_{false};
   Mutex mutex_;
   absl::flat_hash_set<FuturePtr> pending_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<const Handle*, Task> releases_ ABSL_GUARDED_BY(mutex_);
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 // What the objects of tikv.h have in common.

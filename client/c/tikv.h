@@ -159,9 +159,9 @@ tikv_future* tikv_connect(const tikv_client_options* options);
 tikv_future* tikv_connect_raw(const tikv_client_options* options);
 // Ready once ended transactions have removed their locks, which they do in the background.
 tikv_future* tikv_client_drain(tikv_client* client);
-// Drains for up to a second.  Calls under way and later ones then fail with TIKV_CLOSED, or with
-// TIKV_UNDETERMINED as if cancelled.  Unless it is called from a callback, theirs have run when it
-// returns.
+// Ends its watches, rolls its open transactions back, and drains for up to a second.  Calls under
+// way and later ones then fail with TIKV_CLOSED, or with TIKV_UNDETERMINED as if cancelled.  Unless
+// it is called from a callback, theirs have run when it returns.
 void tikv_client_destroy(tikv_client* client);
 
 // ---- Transactions ----
@@ -211,7 +211,7 @@ void tikv_txn_destroy(tikv_txn* txn);
 // ---- Snapshots ----
 
 // Gives a snapshot of the data at `timestamp`; 0 means now.  A timestamp is the milliseconds since
-// 1970, shifted left by 18 bits.
+// 1970, shifted left by 18 bits.  One that is up to a second ahead of the cluster is waited for.
 tikv_future* tikv_snapshot_open(tikv_client* client, uint64_t timestamp);
 // Gives a snapshot of so long ago, which the nearest replica serves.
 tikv_future* tikv_snapshot_open_stale(tikv_client* client, uint32_t staleness_ms);

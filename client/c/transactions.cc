@@ -1,13 +1,21 @@
 // The transactions and snapshots of tikv.h.
 #include "client/c/future.h"
+#include "protocol/timestamp.h"
 
 using namespace tikv;          // NOLINT: the C functions cannot be inside.
 using namespace tikv::client;  // NOLINT
 
 struct tikv_txn final : Handle {  // NOLINT(readability-identifier-naming)
   tikv_txn(std::shared_ptr<SharedClient> client, std::shared_ptr<TxnSession> session)
-      : Handle(std::move(client)), session(std::move(session)) {}
-  ~tikv_txn() override { session->Discard(); }
+      : Handle(std::move(client)), session(std::move(session)) {
+    this->client->AtClose(this, [open = this->session] {
+      if (!open->ended()) open->Interrupt(Closed("client"));
+    });
+  }
+  ~tikv_txn() override {
+    client->Forget(this);
+    session->Discard();
+  }
 
   const std::shared_ptr<TxnSession> session;
 };
@@ -73,6 +81,23 @@ absl::Status BufferWrite(const tikv_txn* txn, TxnSession::Write write, tikv_byte
   if (txn == nullptr) return NullHandle();
   RETURN_IF_ERROR(txn->client->CheckOpen());
   return txn->session->Buffer(write, ViewOf(key), ViewOf(value)).status();
+}
+
+// PD's time advances in steps, so the caller's "now" is usually a little ahead of it.
+void AwaitTimestamp(TxnRuntime* runtime, uint64_t timestamp, Duration patience,
+                    StaleTimestamps::Done done) {
+  runtime->context()->timestamps->Next([runtime, timestamp, patience, done = std::move(done)](
+                                           const absl::StatusOr<uint64_t>& now) mutable {
+    if (!now.ok()) return std::move(done)(now.status());
+    if (timestamp <= *now) return std::move(done)(timestamp);
+    const uint64_t ahead_ms = PhysicalMs(timestamp) - PhysicalMs(*now) + 1;
+    if (std::cmp_greater(ahead_ms, patience / std::chrono::milliseconds(1)))
+      return std::move(done)(
+          InvalidArgument("the snapshot's time is {} ms ahead of the cluster's clock", ahead_ms));
+    const Duration pause = std::chrono::milliseconds(ahead_ms + 5);
+    runtime->strand().PostAfter(pause, std::bind_front(AwaitTimestamp, runtime, timestamp,
+                                                       patience - pause, std::move(done)));
+  });
 }
 
 // choose(runtime, done) gives the timestamp.
@@ -164,7 +189,7 @@ void tikv_txn_destroy(tikv_txn* txn) { Destroy(txn); }
 tikv_future* tikv_snapshot_open(tikv_client* client, uint64_t timestamp) {
   return OpenSnapshot(client, /*stale=*/false, [timestamp](TxnRuntime& runtime, auto done) {
     if (timestamp == 0) return runtime.context()->timestamps->Next(std::move(done));
-    runtime.stale_timestamps().Check(timestamp, std::move(done));
+    AwaitTimestamp(&runtime, timestamp, std::chrono::seconds(1), std::move(done));
   });
 }
 

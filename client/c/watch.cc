@@ -82,8 +82,13 @@ using namespace tikv::client;  // NOLINT
 
 struct tikv_watch final : Handle {  // NOLINT(readability-identifier-naming)
   tikv_watch(const std::shared_ptr<SharedClient>& client, std::unique_ptr<Watcher> watcher)
-      : Handle(client), watch(std::make_shared<SharedWatch>(client, std::move(watcher))) {}
-  ~tikv_watch() override { watch->Close(); }
+      : Handle(client), watch(std::make_shared<SharedWatch>(client, std::move(watcher))) {
+    client->AtClose(this, std::bind_front(&SharedWatch::Close, watch));
+  }
+  ~tikv_watch() override {
+    client->Forget(this);
+    watch->Close();
+  }
 
   const std::shared_ptr<SharedWatch> watch;
 };

@@ -10,8 +10,8 @@
 
 #include "lib/base/status.h"
 #include "lib/rpc/client/pool.h"
+#include "lib/rpc/client/shared_tls.h"
 #include "lib/rpc/resolver.h"
-#include "lib/tls/source.h"
 
 namespace tikv::client {
 namespace {
@@ -52,7 +52,7 @@ absl::Status ClientThread::Check(const std::vector<std::string>& pd_endpoints,
   int spare[2];  // The event loop takes as many, and cannot do without.
   if (pipe2(spare, O_CLOEXEC) != 0) return ErrnoStatus(errno, "cannot start a client");
   for (const int fd : spare) close(fd);
-  return tls::CheckFiles(tls, tls::Side::kClient);
+  return rpc::CheckSharedTls(tls);
 }
 
 ClientThread::ClientThread(const tls::Files& tls, int connections_per_store)

@@ -1,4 +1,5 @@
 // What a commit sends, and what it reports, when stores refuse, fall back or go silent.
+#include "client/txn/errors.h"
 #include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
@@ -243,6 +244,12 @@ TEST_F(CommitTest, ARefusalSaysNothingOfAnEarlierAttempt) {
   Once("prewrite a", Lost());
   Once("prewrite a", Reply("Prewrite {errors {abort: 'storage quota exceeded'}}"));
   EXPECT_EQ(Outcome({}, {"a"}), TxnError::kUndetermined);
+}
+
+TEST_F(CommitTest, AnUndeterminedErrorClaimsNoOutcome) {
+  const absl::Status status =
+      Undetermined(1, MakeError(TxnError::kRolledBack, "it was rolled back"));
+  EXPECT_EQ(status.message().find("rolled back"), std::string::npos) << status;
 }
 
 }  // namespace

@@ -80,9 +80,13 @@ bool IsRetryable(const absl::Status& status) {
 }
 
 absl::Status Undetermined(uint64_t start_ts, const absl::Status& cause) {
-  return MakeError(TxnError::kUndetermined,
-                   fmt::format("undetermined: transaction {} may or may not have committed: {}",
-                               start_ts, Message(cause)));
+  // That error's own text claims an outcome.
+  const std::string_view why = ErrorOf(cause) == TxnError::kRolledBack
+                                   ? "a reply was lost, and the retry found no lock"
+                                   : Message(cause);
+  return MakeError(
+      TxnError::kUndetermined,
+      fmt::format("undetermined: transaction {} may or may not have committed: {}", start_ts, why));
 }
 
 absl::Status KeyExists(std::string_view user_key) {

@@ -1,3 +1,3 @@
 tikv_binary(NAME c-api-test COLD
-  SOURCES c_api_test.cc
+  SOURCES c/c_api_test.cc
   DEPS libtikv GTest::gtest GTest::gmock)

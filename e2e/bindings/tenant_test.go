@@ -51,6 +51,8 @@ func TestPythonAsATenant(t *testing.T) {
 	require.Equal(t, both("ok"), outcome(shop, "shop"))
 	require.Equal(t, both("PermissionDeniedError"), outcome(shop, "DEFAULT"))
 	require.Equal(t, both("UnavailableError"), outcome(cluster.Identity{CA: shop.CA}, "shop"))
+	out, err := exec.Command(*python, "with_tls.py", c.PDAddrs(), shop.CA, shop.Cert, shop.Key, "shop", t.TempDir()).CombinedOutput()
+	require.NoError(t, err, "%s", out)
 	ctl("access limit shop --quota 1MiB")
 	for outcome(shop, "shop") != both("QuotaExceededError") {
 		t.Log("PD has not measured the tenant's data yet")

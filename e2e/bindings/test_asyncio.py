@@ -109,3 +109,14 @@ def test_a_waiting_watch_refuses_another_event_loop(run):
                 pool.submit(asyncio.run, watch.poll(0)).result()
 
     run(scenario)
+
+
+def test_writing_ahead_of_a_scan_is_refused(run):
+    async def scenario(db):
+        async with db.transaction() as txn:
+            txn.put("k", "v")
+            async for key, value in txn.scan():
+                txn.put(key + b"x", value)
+
+    with pytest.raises(tikvdb.InvalidStateError, match="yet to reach"):
+        run(scenario)

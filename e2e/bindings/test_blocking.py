@@ -1,4 +1,6 @@
 import datetime
+import gc
+import os
 import pickle
 import socket
 import threading
@@ -80,6 +82,8 @@ def test_connecting_fails_clearly(tikv_cluster, tmp_path):
         tikvdb.connect(tikv_cluster.pd, ca=tmp_path / "missing.pem")
     with pytest.raises(ValueError, match="host:port"):
         tikvdb.connect("localhost")
+    with pytest.raises(ValueError, match="needs TLS"):
+        tikvdb.connect("https://" + tikv_cluster.pd)
 
 
 @pytest.mark.parametrize(
@@ -172,3 +176,51 @@ def test_every_read_of_a_locked_key_sees_its_newest_value(db, method):
         assert list(txn.scan(reverse=True, limit=2)) == [(b"unlocked", b"old"), (b"changed", b"new")]
         txn.put("changed", "own")
         assert txn.get("changed") == dict(txn.scan())[b"changed"] == b"own"
+
+
+@pytest.mark.parametrize("count", [1, 31, 32, 33, 500])
+@pytest.mark.parametrize("reverse", [False, True])
+def test_writing_during_a_scan_has_one_rule_at_all_sizes(db, count, reverse):
+    ahead, behind = (b"k/a", b"k/z") if reverse else (b"k/z", b"k/a")
+    txn = db.transaction()
+    for i in range(count):
+        txn.put(b"k/m%03d" % i, "v")
+    for key, _ in txn.scan(prefix="k/", reverse=reverse):
+        txn.delete(key)
+        txn.put(behind + key, "moved")
+        txn.put("other", "v")
+    assert [value for _, value in txn.scan(prefix="k/")] == [b"moved"] * count
+    scan, finished = txn.scan(prefix="k/", reverse=reverse), txn.scan(prefix="k/", reverse=reverse, limit=1)
+    assert next(scan) == next(finished)
+    txn.put(ahead, "v")
+    assert list(finished) == []
+    with pytest.raises(tikvdb.InvalidStateError, match="yet to reach"):
+        next(scan)
+
+
+def test_closing_releases_locks_and_watches(db, tikv_cluster):
+    add(db, "k")
+    gc.collect()
+    descriptors = len(os.listdir("/proc/self/fd"))
+    with tikvdb.connect(tikv_cluster.pd) as other:
+        txn, watch = other.transaction(pessimistic=True), other.watch()
+        txn.lock(["k"])
+    with db.transaction(pessimistic=True, lock_timeout=0) as rival:
+        assert rival.get_for_update("k") == b"1"
+    assert len(os.listdir("/proc/self/fd")) <= descriptors + 2  # Those of the client's event loop.
+    for call in (txn.commit, lambda: next(watch)):
+        with pytest.raises(tikvdb.ClosedError):
+            call()
+
+
+def test_closing_gives_up_on_a_paused_store(tikv_cluster, paused):
+    client = tikvdb.connect(tikv_cluster.pd, request_timeout=86400)
+    with paused(tikv_cluster), client, pytest.raises(tikvdb.DeadlineExceededError):
+        client.run(lambda txn: txn.put("closing", "v"), two_phase_commit=True, timeout=0.5)
+
+
+def test_a_snapshot_of_now_has_the_last_commit(db):
+    for _ in range(20):
+        assert add(db, "k") == int(db.snapshot(datetime.datetime.now()).get("k"))
+    with pytest.raises(ValueError, match="ahead of the cluster's clock"):
+        db.snapshot(datetime.datetime.now() + datetime.timedelta(hours=1))

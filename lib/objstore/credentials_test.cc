@@ -69,6 +69,11 @@ TEST_F(AwsConfigTest, EachSourceWinsOverTheOneBefore) {
   EXPECT_EQ(Source<Credentials>().access_key, "variable");
 }
 
+TEST_F(AwsConfigTest, ANoBreakSpaceIsNoPartOfAKey) {
+  credentials_ = "[default]\naws_access_key_id =\u00A0file\naws_secret_access_key = s\n";
+  EXPECT_THAT(Plan().status().ToString(), testing::HasSubstr("no-break space"));
+}
+
 TEST_F(AwsConfigTest, TheInstanceRoleMustBeAskedFor) {
   env_["AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"] = "IPv6";
   EXPECT_TRUE(std::holds_alternative<std::monostate>(Plan()->source));

@@ -9,7 +9,7 @@ tikv_library(NAME lib_rpc_core
        ZLIB::ZLIB Threads::Threads)
 
 tikv_library(NAME lib_rpc_client
-  SOURCES client/call.cc client/connection.cc client/loop_executor.cc client/pool.cc
+  SOURCES client/call.cc client/connection.cc client/loop_executor.cc client/pool.cc client/shared_tls.cc
   DEPS lib_rpc_core)
 if(TIKV_CLIENT_ONLY)
   return()

@@ -6,6 +6,7 @@
 #include <openssl/ssl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <functional>
@@ -61,6 +62,15 @@ class SourceTest : public ::testing::TestWithParam<Side> {
   std::vector<absl::Status> reports_;
   Source source_{Options()};
 };
+
+TEST_P(SourceTest, NamesTheLineOfADamagedCertificate) {
+  const std::string good = TextOf(files_.ca_path);
+  ExpectRefused(files_.ca_path,
+                good + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" + good);
+  EXPECT_THAT(
+      reports_[0].ToString(),
+      HasSubstr("certificate 2, up to line " + std::to_string(std::ranges::count(good, '\n') + 3)));
+}
 
 TEST_P(SourceTest, KeepsTheOldFilesWhateverBecomesOfThem) {
   for (const std::string& path : {files_.ca_path, files_.cert_path, files_.key_path}) {

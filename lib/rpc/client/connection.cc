@@ -5,9 +5,19 @@
 #include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
+#include "lib/rpc/client/shared_tls.h"
 #include "lib/rpc/header_field.h"
 
 namespace tikv::rpc {
+namespace {
+
+// For every call that may enter OpenSSL.
+auto WithoutFork(const Http2Connection::Host& host, auto call) {
+  const ForkBarrier barrier(host.tls != nullptr);
+  return call();
+}
+
+}  // namespace
 
 // nghttp2's callbacks.  A call that has ended is gone from `calls_`, and its frames are ignored.
 struct Http2Callbacks {
@@ -113,9 +123,12 @@ void Http2Connection::OnConnected() {
   state_ = State::kConnected;
   loop_.Rewatch(transport_->fd(), EPOLLIN, this);
   if (host_.tls == nullptr) return;
-  const auto context = host_.tls->Current();
-  if (!context.ok()) return Break(Message(context.status()));
-  transport_->StartClientTls(**context, server_.host);
+  const absl::Status started = WithoutFork(host_, [&] {
+    const auto context = host_.tls->Current();
+    if (context.ok()) transport_->StartClientTls(**context, server_.host);
+    return context.status();
+  });
+  if (!started.ok()) return Break(Message(started));
   Read();  // Which begins the handshake.
 }
 
@@ -135,7 +148,8 @@ void Http2Connection::OnEvents(uint32_t events) {
 void Http2Connection::Read() {
   std::string& buffer = loop_.read_buffer();
   do {
-    const long size = transport_->Read(buffer.data(), buffer.size());
+    const long size =
+        WithoutFork(host_, [&] { return transport_->Read(buffer.data(), buffer.size()); });
     if (size == Transport::kAgain) return;
     if (size == Transport::kTlsError)
       return Break("the TLS handshake failed: " + transport_->tls_error());
@@ -165,7 +179,8 @@ bool Http2Connection::FillOutput() {
 void Http2Connection::Flush() {
   if (state_ != State::kConnected) return;
   while (transport_->handshaken() && FillOutput()) {
-    const long size = transport_->Write(std::string_view(output_).substr(written_));
+    const long size = WithoutFork(
+        host_, [&] { return transport_->Write(std::string_view(output_).substr(written_)); });
     if (size == Transport::kAgain) return WatchForSpace(true);
     if (size < 0) return Break("the server closed the connection");
     written_ += size;
@@ -202,7 +217,11 @@ void Http2Connection::Break(std::string_view why) {
   // That is all that a client sees of a server that wants TLS, or another certificate.
   const bool refused =
       state_ == State::kConnected && !established_ && armed() && transport_->handshaken();
-  Close(Unavailable("{}: {}{}", address_, why, refused ? " during the handshake" : ""));
+  const char* const hint =
+      host_.tls == nullptr
+          ? " during the handshake (it may require TLS)"
+          : " during the TLS handshake (it may require a client certificate, or a different one)";
+  Close(Unavailable("{}: {}{}", address_, why, refused ? hint : ""));
 }
 
 void Http2Connection::Close(const absl::Status& status) {
@@ -210,7 +229,7 @@ void Http2Connection::Close(const absl::Status& status) {
   loop_.mailbox()->Post(Task([kept_for_this_turn = shared_from_this()] {}));
   loop_.timers().Cancel(this);
   if (transport_) loop_.Unwatch(transport_->fd());
-  transport_.reset();
+  WithoutFork(host_, [&] { transport_.reset(); });
   host_.on_closed(this, status);
   while (!calls_.empty()) EndCall(calls_.begin()->first, status);
 }

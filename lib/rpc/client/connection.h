@@ -28,7 +28,7 @@ class Http2Connection final : private EventSource,
   struct Host {
     ChannelPoolOptions options;
     Loop* loop = nullptr;
-    std::unique_ptr<tls::Source> tls;  // Null: plain text.
+    std::shared_ptr<tls::Source> tls;  // Null: plain text.
     // The object stays alive until the end of the loop's turn.
     std::function<void(Http2Connection*, const absl::Status&)> on_closed;
   };

@@ -1,27 +1,16 @@
 #include "lib/rpc/client/pool.h"
 
-#include <cstdio>
 #include <map>
 #include <set>
 
 #include "lib/base/status.h"
 #include "lib/rpc/client/connection.h"
+#include "lib/rpc/client/shared_tls.h"
 
 namespace tikv::rpc {
 namespace {
 
 absl::Status PoolIsClosed() { return Cancelled("the channel pool is being closed"); }
-
-std::unique_ptr<tls::Source> NewTlsSource(const TlsFiles& files) {
-  if (files.empty()) return nullptr;
-  const auto report = [](const absl::Status& status) {
-    if (status.ok()) return;
-    std::fprintf(stderr, "tikv: cannot load the new TLS files, keeping the old ones: %s\n",
-                 std::string(Message(status)).c_str());
-  };
-  return std::make_unique<tls::Source>(
-      tls::SourceOptions{.files = files, .prepare = PrepareForTransport, .on_reload = report});
-}
 
 }  // namespace
 
@@ -30,7 +19,7 @@ class Http2ChannelPool::Router : public std::enable_shared_from_this<Router> {
  public:
   Router(const ChannelPoolOptions& options, LoopExecutor* executor)
       : executor_(executor),
-        host_{options, &executor->loop(), NewTlsSource(options.tls),
+        host_{options, &executor->loop(), SharedTlsSource(options.tls),
               std::bind_front(&Router::OnClosed, this)} {}
 
   // False once it is closed.
@@ -58,6 +47,7 @@ class Http2ChannelPool::Router : public std::enable_shared_from_this<Router> {
     }
     while (!connections_.empty()) (*connections_.begin())->Close(PoolIsClosed());
     for (const auto& call : std::exchange(serving_, {})) call->End(PoolIsClosed());
+    if (host_.tls != nullptr) ReleaseTlsOfThread();
   }
 
  private:

@@ -1,7 +1,7 @@
 // Http2ChannelPool: the driver's channels, on nghttp2.
 //
 // The driver lives in other people's processes.  Unlike gRPC C++, these channels have no threads
-// and no global state: they work after fork and beside another copy of gRPC.
+// of their own: they work after fork and beside another copy of gRPC.
 #pragma once
 
 #include <memory>

@@ -272,6 +272,20 @@ TEST_F(RoutesTest, TheFormatCanBeHeldAndReleased) {
   EXPECT_EQ(Read("cluster/format")["held"], true);
 }
 
+TEST_F(RoutesTest, TypingMistakesInARuleAreNamed) {
+  Bootstrap();
+  const auto refusal = [&](const std::string& body) {
+    const auto reply = Ask("POST", "/pd/api/v1/config/rule", body);
+    EXPECT_EQ(reply.status, 400) << body;
+    return reply.body;
+  };
+  for (const char* group : {" pd", "pd\t", "pd\u00A0"}) {
+    const Json rule = {{"group_id", group}, {"id", "default"}, {"role", "voter"}, {"count", 3}};
+    EXPECT_NE(refusal(rule.dump()).find("white space"), std::string::npos);
+  }
+  EXPECT_NE(refusal("{\n\"count\": 3,\n}").find("line 3, column 1"), std::string::npos);
+}
+
 TEST_F(RoutesTest, RulesWaitForOldMembersAndForTheSwitch) {
   Bootstrap();
   const auto set = [&](int count) {

@@ -14,7 +14,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 from tikvdb import _native
-from tikvdb._common import DEFAULT_PD, BaseClient, BaseTransaction, Key, Pager, Retries, flatten, range_to_delete
+from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Key, Retries, flatten, range_to_delete
+from tikvdb._pager import Pager
 from tikvdb._types import (
     ClientOptions,
     Data,
@@ -45,9 +46,7 @@ def connect_raw(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) ->
     return RawClient(_native.connect(True, pd, **options).result())
 
 
-class _Reads:
-    _reader: _native._Reader
-
+class _Reads(BaseReader):
     def get(self, key: Data, *, timeout: float | None = None) -> bytes | None:
         """The value of a key, or None if it has none."""
         return self._reader.get(key, timeout).result()
@@ -62,11 +61,13 @@ class _Reads:
         """The pairs from `start` up to but not including `end`, in order. See ScanOptions.
 
         An empty `end` is no bound. The pairs are read in pages as you iterate, each within `timeout`.
+        If a transaction writes a key that its scan has yet to reach, the scan raises InvalidStateError.
         """
         return itertools.chain.from_iterable(self._pages(Pager(start, end, **options), timeout))
 
-    def _pages(self, pager: Pager, timeout: float | None) -> Iterator[list[Pair]]:
-        while pager.left:
+    def _pages(self, pager: Pager, timeout: float | None) -> Iterator[Iterator[Pair]]:
+        self._begin_scan(pager)
+        while pager.has_more():
             yield pager.take(pager.request(self._reader, timeout))
 
 
@@ -168,9 +169,9 @@ class Watch(Iterator[Event]):
 
 class _Closing(BaseClient):
     def close(self) -> None:
-        """Waits until ended transactions have removed their locks. Other calls then raise ClosedError."""
+        """Ends watches and open transactions, and waits a few seconds at most for the removal of locks."""
         with contextlib.closing(self._client), contextlib.suppress(Error):
-            self._client.drain().result()
+            self._client.drain(self._DRAIN_MS).result()
 
     def __enter__(self) -> Self:
         return self

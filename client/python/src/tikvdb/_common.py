@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import atexit
 import contextlib
-import operator
 import random
 import time
 import weakref
@@ -13,56 +12,12 @@ from datetime import datetime
 from typing import NoReturn, TypeVar
 
 from tikvdb import _native
-from tikvdb._types import Data, Pair, TransactionOptions
-from tikvdb.errors import DeadlineExceededError, Error, InvalidArgumentError, RetryableError, TooLargeError
+from tikvdb._pager import Pager
+from tikvdb._types import Data, TransactionOptions
+from tikvdb.errors import DeadlineExceededError, Error, InvalidArgumentError, RetryableError
 
 DEFAULT_PD = "127.0.0.1:2379"
 Key = TypeVar("Key", bound=Data)
-
-
-class Pager:
-    """Cuts a scan into requests."""
-
-    def __init__(
-        self,
-        start: Data,
-        end: Data,
-        *,
-        prefix: Data = b"",
-        limit: int | None = None,
-        reverse: bool = False,
-        keys_only: bool = False,
-    ) -> None:
-        if limit is not None and operator.index(limit) < 0:
-            raise InvalidArgumentError(f"limit must not be negative, not {limit}")
-        self._start, self._end, self._prefix = map(_native.to_bytes, (start, end, prefix))
-        self._reverse, self._keys_only = reverse, keys_only
-        self.left = 1 << 63 if limit is None else limit
-        # The size of the values is unknown at first.
-        self._page_size = self.left if self.left <= 1024 else 32
-
-    def request(self, reader: _native._Reader, timeout: float | None) -> _native.Future[tuple[list[Pair], int]]:
-        bounds = (self._start, self._end, self._prefix)
-        return reader.scan(bounds, self._page_size, self._reverse, self._keys_only, timeout)
-
-    def take(self, request: _native.Future[tuple[list[Pair], int]]) -> list[Pair]:
-        try:
-            pairs, next_size = request.result()
-        except TooLargeError:
-            if self._page_size == 1:
-                raise
-            self._page_size //= 2
-            return []
-        if len(pairs) < self._page_size or (self._reverse and not pairs[-1][0]):
-            self.left = 0
-            return pairs
-        if self._reverse:
-            self._end = pairs[-1][0]
-        else:
-            self._start = pairs[-1][0] + b"\0"
-        self.left -= len(pairs)
-        self._page_size = min(next_size, self.left)
-        return pairs
 
 
 class Retries:
@@ -92,13 +47,23 @@ class Retries:
         return pause
 
 
-class BaseTransaction:
+class BaseReader:
+    """A snapshot, a transaction or a raw client."""
+
+    _reader: _native._Reader
+
+    def _begin_scan(self, pager: Pager) -> None:
+        """Only a transaction needs to know its scans."""
+
+
+class BaseTransaction(BaseReader):
     """The calls that only change the write buffer."""
 
     def __init__(self, native: _native.Transaction, options: TransactionOptions) -> None:
         self._options = options
         self._txn = native
-        self._reader: _native._Reader = native
+        self._reader = native
+        self._scans: weakref.WeakSet[Pager] | None = None
         self._ended = False
         self.commit_timestamp: int | None = None
         """None before the commit, and 0 if nothing was written or locked."""
@@ -111,14 +76,25 @@ class BaseTransaction:
     def put(self, key: Data, value: Data) -> None:
         """Sets a key, which must not be empty. Others see that after the commit."""
         self._txn.put(key, value)
+        self._note_write(key)
 
     def insert(self, key: Data, value: Data) -> None:
         """As `put`, but this call or the commit raises KeyExistsError if the key has a value."""
         self._txn.insert(key, value)
+        self._note_write(key)
 
     def delete(self, key: Data) -> None:
         """Deletes a key, if it exists."""
         self._txn.delete(key)
+        self._note_write(key)
+
+    def _begin_scan(self, pager: Pager) -> None:
+        self._scans = self._scans or weakref.WeakSet()
+        self._scans.add(pager)
+
+    def _note_write(self, key: Data) -> None:
+        for pager in self._scans or ():
+            pager.note_write(_native.to_bytes(key))
 
     @classmethod
     def _join(cls, target: object, needs: TransactionOptions) -> BaseTransaction:
@@ -140,6 +116,7 @@ class BaseTransaction:
 class BaseClient:
     """Remembers the open clients, so that their commits can finish when the program exits."""
 
+    _DRAIN_MS = 3000  # Locks that stay longer are resolved by whoever meets them.
     _open: weakref.WeakSet[BaseClient] = weakref.WeakSet()
 
     def __init__(self, native: _native.Client) -> None:
@@ -156,7 +133,7 @@ class BaseClient:
         if at is not None and staleness is not None:
             raise InvalidArgumentError("a snapshot has either `at` or `staleness`")
         if isinstance(at, datetime):
-            at = int(at.timestamp() * 1000) << 18
+            at = ((int(at.timestamp() * 1000) + 1) << 18) - 1  # The last timestamp of that millisecond.
         return self._client.snapshot(0 if at is None else _native.checked_timestamp(at), staleness, timeout)
 
 
@@ -164,7 +141,7 @@ class BaseClient:
 def _drain_clients() -> None:
     for client in list(BaseClient._open):
         with contextlib.suppress(Error):
-            client._client.drain().poll(1000)
+            client._client.drain(1000).result()
 
 
 def flatten(pairs: Mapping[Key, Data] | Iterable[tuple[Data, Data]]) -> Iterator[Data]:

@@ -311,8 +311,8 @@ cdef class Client:
             raise errors.ClosedError("the client is closed")
         return self.client
 
-    def drain(self):
-        return pending(self, read_nothing, tikv_client_drain(self.handle()))
+    def drain(self, uint32_t timeout_ms):
+        return pending(self, read_nothing, tikv_client_drain(self.handle()), timeout_ms)
 
     def close(self):
         cdef tikv_client* client = self.client

@@ -16,8 +16,9 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 from tikvdb import _native
-from tikvdb._common import DEFAULT_PD, BaseClient, BaseTransaction, Key, Pager, Retries, flatten, range_to_delete
+from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Key, Retries, flatten, range_to_delete
 from tikvdb._event_loop import Opening, Resource, finished, result_of, when_ready
+from tikvdb._pager import Pager
 from tikvdb._types import (
     ClientOptions,
     Data,
@@ -66,9 +67,7 @@ def connect_raw(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) ->
     return _open(_native.connect(True, pd, **options), RawClient)
 
 
-class _Reads:
-    _reader: _native._Reader
-
+class _Reads(BaseReader):
     async def get(self, key: Data, *, timeout: float | None = None) -> bytes | None:
         """The value of a key, or None if it has none."""
         return await result_of(self._reader.get(key, timeout))
@@ -82,7 +81,8 @@ class _Reads:
     ) -> AsyncIterator[Pair]:
         """The pairs from `start` up to but not including `end`, for `async for`."""
         pager = Pager(start, end, **options)
-        while pager.left:
+        self._begin_scan(pager)
+        while pager.has_more():
             for pair in pager.take(await finished(pager.request(self._reader, timeout))):
                 yield pair
 
@@ -185,7 +185,7 @@ class Watch(AsyncIterator[Event]):
 
 class _Closing(BaseClient):
     async def close(self) -> None:
-        """Waits until ended transactions have removed their locks. Other calls then raise ClosedError."""
+        """Ends watches and open transactions, and waits a few seconds at most for the removal of locks."""
         await self.__aexit__(None)
 
     async def __aenter__(self) -> Self:
@@ -195,7 +195,7 @@ class _Closing(BaseClient):
         try:
             if error_type is None:
                 with contextlib.suppress(Error):
-                    await result_of(self._client.drain())
+                    await result_of(self._client.drain(self._DRAIN_MS))
         finally:
             await asyncio.to_thread(self._client.close)
 

@@ -164,7 +164,7 @@ TEST_F(CApi, ACancelledCommitTellsTheTruth) {
         const auto txn = Begin(&options);
         tikv_txn_put(txn.get(), tikv_str(key.c_str()), tikv_str("v"));
         tikv_future* commit = tikv_txn_commit(txn.get());
-        usleep(i * i);
+        usleep(i * i);  // Varies the step that is cancelled.  Any timing must pass.
         tikv_future_cancel(commit);
         outcomes[key] = CodeOf(commit);
       }
@@ -192,7 +192,7 @@ TEST_F(CApi, EveryCallbackRunsOnceWhileTheClientGoes) {
             i % 2 ? tikv_txn_get(txn.get(), key_) : tikv_snapshot_get(snapshot.get(), key_), count,
             &ended);
     });
-    usleep(300 * round);
+    usleep(300 * round);  // Varies how many calls are under way.  Any timing must pass.
     client_.reset();
     caller.join();
     EXPECT_EQ(ended, 400);
