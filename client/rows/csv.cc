@@ -52,9 +52,12 @@ class CsvReader final : public RowReader {
   absl::StatusOr<std::optional<KeyValue>> Next() override {
     if (line_ == 0 && !options_.no_header) RETURN_IF_ERROR(FindHeader());
     for (;;) {
-      ASSIGN_OR_RETURN(const Fields fields, NextRecord());
+      absl::StatusOr<Fields> record = NextRecord();
+      if (file_->IsBefore(options_.from_line)) continue;
+      ASSIGN_OR_RETURN(const Fields fields, std::move(record));
       if (fields.empty()) return std::nullopt;
-      if (!std::ranges::all_of(fields, IsBlank)) return RowOf(fields);
+      if (line_ >= options_.from_line && !std::ranges::all_of(fields, IsBlank))
+        return RowOf(fields);
     }
   }
   uint64_t line() const override { return line_; }
@@ -159,12 +162,13 @@ class CsvReader final : public RowReader {
     RETURN_IF_ERROR(CheckShape(fields));
     const std::string encoding =
         layout_.encoding == SIZE_MAX ? "" : ColumnName(fields[layout_.encoding].text);
-    if (!encoding.empty() && encoding != "base64")
-      return InvalidArgument("the encoding must be empty or base64");
+    if (!encoding.empty() && encoding != "base64" && options_.value_column.empty())
+      return InvalidArgument(
+          "the encoding must be empty or base64; to leave others out, add --value-column value");
     const auto decode = [&](const CsvRecord::Field& field) {
       return DecodeField(
           layout_.padded && !field.quoted ? std::string(Unpadded(field.text)) : field.text,
-          !encoding.empty(), options_.escapes);
+          encoding == "base64", options_.escapes);
     };
     KeyValue row;
     ASSIGN_OR_RETURN(row.first, decode(fields[layout_.key]));

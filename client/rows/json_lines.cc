@@ -24,7 +24,9 @@ class JsonReader final : public RowReader {
 
   absl::StatusOr<std::optional<KeyValue>> Next() override {
     for (;;) {
-      ASSIGN_OR_RETURN(const std::string_view text, file_->NextLine());
+      const absl::StatusOr<std::string_view> line = file_->NextLine();
+      if (file_->IsBefore(options_.from_line)) continue;
+      ASSIGN_OR_RETURN(const std::string_view text, line);
       if (text.empty()) return std::nullopt;
       const size_t last = text.find_last_not_of(" \t\r\n");
       if (last != text.npos) return Parse(text.substr(0, last + 1));

@@ -24,6 +24,7 @@ struct RowOptions {
   // Empty: "key" and "value", and other columns or fields are refused.
   std::string key_column, value_column;
   Escapes escapes = Escapes::kUnstated;
+  uint64_t from_line = 0;  // Rows that begin earlier are skipped, even bad ones.
   // For CSV.
   bool no_header = false;
   char delimiter = 0;  // 0: the header's, or else a comma.

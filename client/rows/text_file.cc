@@ -33,6 +33,7 @@ absl::StatusOr<std::string_view> TextFile::NextLine() {
   }
   line = line.substr(0, size + (line.substr(size, 2) == "\r\n" ? 2 : 1));
   next_ += line.size();
+  if (!line.empty()) ++passed_;
   if (line_ == 1 && line.starts_with(kByteOrderMark)) line.remove_prefix(kByteOrderMark.size());
   if (!IsUtf8(line) || line.find('\0') != line.npos) return WrongEncoding();
   return line;

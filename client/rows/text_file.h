@@ -31,6 +31,8 @@ class TextFile {
   absl::StatusOr<std::string_view> NextLine();
   // Of the line that was last asked for, from 1.
   uint64_t line() const { return line_; }
+  // Whether that line was read to its end, even if it was no text, and comes before `line`.
+  bool IsBefore(uint64_t line) const { return passed_ == line_ && line_ < line; }
 
  private:
   absl::Status ReadMore();
@@ -47,6 +49,7 @@ class TextFile {
   std::string text_;
   size_t next_ = 0;  // In `text_`.
   uint64_t line_ = 0;
+  uint64_t passed_ = 0;  // Lines that were read to their ends.
 };
 
 }  // namespace tikv::client

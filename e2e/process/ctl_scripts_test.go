@@ -52,6 +52,8 @@ func TestCtlInScripts(t *testing.T) {
 			{`kv export /dev/full`, 1, "", "No space left"},
 			{`"$CTL" cluster >/dev/full`, 1, "", "No space left"},
 			{`echo old >out; (trap '' XFSZ; ulimit -f 8; kv export out) || cat out*`, 0, "old\n", "too large"},
+			{`(ulimit -c 0 -f 8; kv export out) || ls out*`, 0, "out\n", ""},
+			{`kv export out.tsv`, 1, "", "does not write TSV"},
 
 			{`kv put user/josé '"é"'; kv get user/josé --exact -o json`, 0, "ok\n" + `{"key":"user/josé","value":"\"é\""}` + "\n", ""},
 			{`kv delete "$(kv scan --prefix user/ --keys-only)"`, 1, "", "--escaped"},
@@ -68,6 +70,12 @@ func TestCtlInScripts(t *testing.T) {
 			{`sed -i 's,i/2,&;b,' rows.csv; kv import rows.csv --from-line 3; kv export --prefix i/ --format csv`, 0,
 				"imported 2 rows\nkey,value,encoding\ni/1,a,\ni/2,b,\ni/3,c,\n", ""},
 			{`printf 'j/1,a\nj/%09000d,b\nj/3,c\n' 2 | kv import - --no-header`, 1, "", "line 2: "},
+			{`printf 'j/1\n\377\n"j"x,2\nj/4,d\n' | kv import - --no-header --from-line 4`, 0, "imported 1 rows\n", ""},
+			{`printf 'bad\n{"key":"j/5","value":"e"}' | kv import - --from-line 2`, 0, "imported 1 rows\n", ""},
+			{`kv import rows.csv --from-line 30`, 1, "", "only 4 lines"},
+			{`kv import /dev/null`, 0, "imported 0 rows\n", "no rows"},
+			{`printf 'j/6,a\n,b\n' | "$CTL" txn import - --no-header --dry-run`, 1, "", "line 2: a key must not be empty"},
+			{`printf 'key,value,encoding\nj/7,f,utf-8\n' | kv import - --format csv --value-column value; kv get j/7`, 0, "imported 1 rows\nf\n", ""},
 
 			{`kv delete --prefix ''`, 2, "", "empty"},
 			{`kv delete --prefix n/`, 1, "", "--yes to delete the 150 keys"},

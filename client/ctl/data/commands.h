@@ -34,6 +34,7 @@ struct DataCommand : DataFormat {
   std::string encoding;
   uint64_t from_line = 1;
   bool dry_run = false;
+  bool raw = false;
 };
 
 // The same error for CauseOf, with another message.

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <climits>
+#include <csignal>
 #include <filesystem>
 
 #include "lib/base/status.h"
@@ -12,6 +14,21 @@ namespace tikv::client {
 namespace {
 
 int LeaveOpen(std::FILE*) { return 0; }
+
+// For one file in a process.  Once that has its name, there is nothing left to remove.
+void RemoveOnSignal(const std::string& path) {
+  static char doomed[PATH_MAX];
+  if (path.size() >= sizeof(doomed)) return;
+  doomed[path.copy(doomed, path.size())] = '\0';
+  const auto remove_and_die = [](int signal) {
+    unlink(doomed);
+    std::signal(signal, SIG_DFL);
+    raise(signal);
+  };
+  for (const int signal : {SIGHUP, SIGINT, SIGTERM, SIGXFSZ}) {
+    if (std::signal(signal, remove_and_die) == SIG_IGN) std::signal(signal, SIG_IGN);
+  }
+}
 
 }  // namespace
 
@@ -37,6 +54,7 @@ absl::Status OutputFile::Open() {
     std::error_code error;
     if (const auto target = std::filesystem::canonical(path_, error); !error) path_ = target;
     partial_ = fmt::format("{}.partial-{}", path_, getpid());
+    RemoveOnSignal(partial_);
   }
   file_ = OpenFile(
       partial_.empty() ? std::fopen(path_.c_str(), "we") : std::fopen(partial_.c_str(), "wxe"),

@@ -3,6 +3,7 @@
 
 #include "client/ctl/data/commands.h"
 #include "client/ctl/data/streams.h"
+#include "client/txn/write_buffer.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -11,6 +12,14 @@ namespace {
 bool IsCsv(const DataCommand& c) {
   if (!c.format.empty()) return c.format == "csv";
   return absl::EndsWithIgnoreCase(c.file, ".csv") || c.rows.no_header || c.rows.delimiter != 0;
+}
+
+// Refuses what the driver would refuse without asking a store.
+absl::Status CheckWritable(const DataCommand& c, std::span<const KeyValue> rows) {
+  if (c.raw) return absl::OkStatus();
+  WriteBuffer buffer(UINT64_MAX);
+  for (const KeyValue& row : rows) RETURN_IF_ERROR(buffer.Put(row.first, row.second));
+  return absl::OkStatus();
 }
 
 // Writes batches one after another, so that a failure has a line before which all rows are stored.
@@ -26,7 +35,6 @@ class Importer {
         if (row.ok()) return counter_.rows();
         return Stopped(row.status(), reader->line(), /*doubtful_until=*/0);
       }
-      if (reader->line() < command_.from_line) continue;
       const KeyValue& added = rows_.emplace_back(**std::move(row));
       lines_.push_back(reader->line());
       bytes_ += added.first.size() + added.second.size();
@@ -48,8 +56,8 @@ class Importer {
 
   // A batch that is refused is halved until the row is found.
   absl::Status Write(size_t first, size_t count) {
-    absl::Status status =
-        command_.dry_run ? absl::OkStatus() : store_->Put(std::span(rows_).subspan(first, count));
+    const std::span<const KeyValue> batch = std::span(rows_).subspan(first, count);
+    absl::Status status = command_.dry_run ? CheckWritable(command_, batch) : store_->Put(batch);
     if (status.ok()) {
       counter_.Add(count);
       return status;
@@ -58,7 +66,8 @@ class Importer {
     if (count == 1 ||
         (cause != FailureCause::kTooLarge && cause != FailureCause::kInvalidArgument &&
          cause != FailureCause::kPermissionDenied)) {
-      return Stopped(status, lines_[first], store_->MayHaveWritten(status) ? lines_.back() : 0);
+      return Stopped(status, lines_[first],
+                     !command_.dry_run && store_->MayHaveWritten(status) ? lines_.back() : 0);
     }
     RETURN_IF_ERROR(Write(first, count / 2));
     return Write(first + count / 2, count - count / 2);
@@ -76,7 +85,7 @@ class Importer {
     return Reworded(why, fmt::format("{}. To continue there, add --from-line {}.", text, line));
   }
 
-  KeyStore* const store_;
+  KeyStore* const store_;  // Null in a dry run.
   const DataCommand& command_;
   RowCounter counter_{command_.dry_run ? "read" : "imported"};
   std::vector<KeyValue> rows_;
@@ -128,12 +137,18 @@ absl::Status RunImport(KeyStore* store, const DataCommand& c) {
   TextFile text(file.get(), c.encoding);
   RowOptions options = c.rows;
   options.escapes = c.escapes;
+  options.from_line = c.from_line;
   const std::unique_ptr<RowReader> reader =
       csv ? NewCsvReader(&text, options) : NewJsonReader(&text, options);
   const absl::StatusOr<uint64_t> rows = Importer(store, c).Run(reader.get());
   if (reader->title_lines() > 0)
     fmt::print(stderr, "tikv-ctl: skipped {} lines above the header\n", reader->title_lines());
-  return rows.ok() ? PrintTotal(c, c.dry_run ? "read" : "imported", *rows) : rows.status();
+  RETURN_IF_ERROR(rows.status());
+  if (c.from_line > text.line())
+    return InvalidArgument("--from-line is {}, but the file has only {} lines", c.from_line,
+                           text.line() - 1);
+  if (*rows == 0) fmt::print(stderr, "tikv-ctl: there were no rows to import\n");
+  return PrintTotal(c, c.dry_run ? "read" : "imported", *rows);
 }
 
 }  // namespace tikv::client

@@ -172,7 +172,9 @@ void AddFollow(CLI::App* group, Common* common, absl::Status* result) {
   v.AddSource();
   v.app->add_option("--interval", v.c->interval, "How often a piece of the log is written")
       ->capture_default_str();
-  v.app->add_option("--keep-log", v.c->keep_log, "How far behind a standby may fall")
+  v.app
+      ->add_option("--keep-log", v.c->keep_log,
+                   "How long the backup log is kept, unless a standby needs it for longer")
       ->capture_default_str();
   v.app->add_option("--spill-dir", v.c->spill_dir, "Where a backlog is sorted")
       ->check(NotEmpty)

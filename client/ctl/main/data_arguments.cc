@@ -64,6 +64,7 @@ class DataVerbs : public std::enable_shared_from_this<DataVerbs> {
 
   absl::Status Run(Runner run) {
     c_.json = common_->json();
+    c_.raw = raw_;
     if (c_.dry_run) return run(nullptr, c_);
     ASSIGN_OR_RETURN(const std::unique_ptr<KeyStore> store,
                      raw_ ? OpenRawKeys(*common_, keyspace_, raw_options_)

@@ -57,7 +57,7 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
   cmd->footer(
       "Examples:\n"
       "  tikv-ctl watch --prefix orders/ --snapshot --hold billing\n"
-      "  tikv-ctl watch --prefix orders/ --from POSITION --hold billing\n"
+      "  tikv-ctl watch --prefix orders/ --from POSITION --epoch EPOCH --hold billing\n"
       "  tikv-ctl watch --raw --prefix config/");
   cmd->callback([=] {
     c->options.gc_hold_ttl = std::chrono::seconds(*ttl);
