@@ -1,13 +1,16 @@
 # The component `programs`: the servers, tikv-ctl, kubectl-tikv, systemd units and shell completion.
 # `make install` installs it along with the component `client` (client/package); `make package` makes a .deb and a
-# tarball of both.
+# tarball of both, with the licenses of their libraries.
 include(GNUInstallDirs)
 set(programs tikv-server pd-server tikv-ctl)
 install(TARGETS ${programs} COMPONENT programs)
 if(TIKV_OPERATOR)
   install(TARGETS kubectl-tikv COMPONENT programs OPTIONAL)
 endif()
-install(FILES CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp COMPONENT programs)
+install(FILES CHANGELOG.md LICENSE NOTICE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp COMPONENT programs)
+install(CODE "execute_process(COMMAND [[${CMAKE_SOURCE_DIR}/deploy/licenses]] programs
+  \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp\" COMMAND_ERROR_IS_FATAL ANY)"
+  COMPONENT licenses EXCLUDE_FROM_ALL)
 
 foreach(program IN LISTS programs)
   install(FILES deploy/completion/tikv.sh RENAME ${program}
@@ -37,7 +40,8 @@ set(libraries ${CMAKE_BINARY_DIR})
 if(TIKV_PGO)  # Its own cannot be installed.
   set(libraries ${CMAKE_SOURCE_DIR}/build/client)
 endif()
-set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/" "${libraries};${PROJECT_NAME};client;/")
+set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/" "${libraries};${PROJECT_NAME};client;/"
+    "${CMAKE_BINARY_DIR};${PROJECT_NAME};licenses;/")
 set(CPACK_STRIP_FILES OFF)  # Profiles and crash reports name functions.
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)

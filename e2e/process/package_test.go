@@ -77,6 +77,17 @@ func checkLibraries(t *testing.T, prefix, pd string) {
 		for program in ./c ./cpp build/transfer; do $program "$2"; done`, prefix, examples, pd))
 }
 
+func checkLicenses(t *testing.T, prefix string, packages ...string) {
+	t.Helper()
+	folder := filepath.Join(prefix, "share/doc/tikv-cpp")
+	for _, file := range []string{"NOTICE", "third-party/rocksdb/LICENSE.leveldb", "third-party/common-licenses/LGPL-2.1"} {
+		require.FileExists(t, filepath.Join(folder, file))
+	}
+	for _, name := range append(packages, "nlohmann-json3-dev", "unicode-data") {
+		require.FileExists(t, filepath.Join(folder, "third-party", name, "copyright"))
+	}
+}
+
 func TestPackages(t *testing.T) {
 	packages := t.TempDir()
 	mustRun(t, filepath.Dir(*bin), "cpack", "-B", packages)
@@ -90,11 +101,18 @@ func TestPackages(t *testing.T) {
 		require.Contains(t, mustRun(t, root, "dpkg-deb", "--field", only("*.deb"), "Depends"), "libgrpc")
 		mustRun(t, root, "dpkg-deb", "--extract", only("*.deb"), root)
 		checkInstalled(t, filepath.Join(root, "usr"))
+		checkLicenses(t, filepath.Join(root, "usr"))
 	})
 	t.Run("Tarball", func(t *testing.T) {
 		prefix := t.TempDir()
 		mustRun(t, prefix, "tar", "--extract", "--strip-components=1", "--file", only("*.tar.gz"))
 		checkInstalled(t, prefix)
+		checkLicenses(t, prefix)
+	})
+	t.Run("Image", func(t *testing.T) {
+		out := t.TempDir()
+		mustRun(t, ".", "../../deploy/images", "--files-only", "--bin", *bin, "--out", out, "tikv-server")
+		checkLicenses(t, out+"/tikv-server/rootfs/usr", "libc6", "tzdata")
 	})
 }
 
