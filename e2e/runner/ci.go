@@ -53,14 +53,6 @@ func (c candidate) estimate() time.Duration {
 	return time.Duration(c.Minutes) * time.Minute
 }
 
-func (g Group) touchedBy(files []string) bool {
-	return slices.ContainsFunc(files, func(file string) bool {
-		pkg, inE2E := strings.CutPrefix(filepath.Dir(file), "e2e/")
-		return slices.ContainsFunc(g.Paths, func(prefix string) bool { return strings.HasPrefix(file, prefix) }) ||
-			inE2E && slices.ContainsFunc(g.Suites, func(s Suite) bool { return slices.Contains(s.packages(), pkg) })
-	})
-}
-
 // prioritize puts first the groups that failed last time, then those that the change touches, then the rest;
 // and within each, those that passed longest ago.  Ties rotate with turn, so that machines without a history
 // reach every group as well.
@@ -80,6 +72,10 @@ func (h History) candidates(groups []Group) ([]candidate, error) {
 	if err != nil {
 		return nil, err
 	}
+	graph, err := loadGraph(".", Group{}.preset())
+	if err != nil {
+		return nil, err
+	}
 	var all []candidate
 	for _, g := range groups {
 		last := h.last(g.Name)
@@ -89,7 +85,11 @@ func (h History) candidates(groups []Group) ([]candidate, error) {
 				return nil, err
 			}
 		}
-		all = append(all, candidate{g, last, g.touchedBy(files)})
+		in, err := graph.inputsOf(g)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, candidate{g, last, slices.ContainsFunc(files, in.include)})
 	}
 	commits, err := outputLines("git", "rev-list", "HEAD")
 	return prioritize(all, len(commits)), err

@@ -40,8 +40,6 @@ var (
 	servers = []string{"tikv-server", "pd-server", "tikv-ctl", "tikv_fault"}
 	clang   = []string{"clang", "libclang-rt-dev", "python3"}
 	words   = strings.Fields
-
-	tenantPaths = words("lib/access/ lib/tls/ server/tenants/ server/service/ protocol/grants pd/")
 )
 
 func serversAnd(targets string) []string { return slices.Concat(servers, words(targets)) }
@@ -139,7 +137,7 @@ var basicGroups = []Group{{
 		regressionSeeds("--disaster", 227, 305)),
 }, {
 	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,
-	Paths: words("e2e/sim/ lib/sim/"), Debian: words("python3"), Targets: words("sim-mutants"),
+	Debian: words("python3"), Targets: words("sim-mutants"),
 	Suites: []Suite{{Name: "mutants", Load: Alone, Command: `"$BIN/sim-mutants" --jobs "$JOBS" ` + quote(
 		"raft: half of the acknowledgements suffices",
 		"raftlog: does not sync",
@@ -156,16 +154,14 @@ var basicGroups = []Group{{
 			"drill: a watch resumes in another history")}},
 }, {
 	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 3, ColdMinutes: 4,
-	Paths:  words("operator/ charts/ lib/http/ VERSION"),
 	Unit:   "^operator_",
 	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake|TestManualHasPlainForms"}},
 }, {
 	Name: "operator-mutants", About: "that a test fails for each guard that is taken out of the operator", Minutes: 3, ColdMinutes: 5,
-	Paths: words("operator/reconcile/ e2e/sim/mutants/operator"), Debian: words("python3"), Targets: words("operator-mutants"),
+	Debian: words("python3"), Targets: words("operator-mutants"),
 	Suites: []Suite{{Name: "mutants", Load: Core, Command: `"$BIN/operator-mutants" --gtest_brief=1 '--gtest_filter=-*OperatorDies/*/1:*TheOperatorDies*:*Random*'`}},
 }, {
 	Name: "tools", About: "the checkers, lint rules, build scripts and benchmark program", Minutes: 2, ColdMinutes: 4,
-	Paths:  words("e2e/tidy/ e2e/sim/ e2e/bench/ e2e/setup/ cmake/ Makefile"),
 	Debian: words("python3"), Targets: servers, GoPrograms: words("bench"),
 	Unit: "^e2e_",
 	Suites: []Suite{
@@ -192,7 +188,7 @@ func regressionSeeds(flags string, seeds ...int) (suites []Suite) {
 
 var processGroups = []Group{{
 	Name: "store", About: "the store's features, settings and TLS", Minutes: 3, ColdMinutes: 1,
-	Paths: words("server/ lib/engine/ lib/config/ docs/reference/configuration docs/operate/configuration.md docs/reference/limits.md"), Targets: servers,
+	Targets: servers,
 	Suites: []Suite{
 		process("raftstore", "TestStalled|TestHibernation|TestPoolSizes|TestMerge", "-test.parallel=4").with(Core),
 		process("gc", "TestGarbage", "-test.parallel=5").except(coreGC).sharded(),
@@ -208,11 +204,11 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "feed", About: "the stores' change feed under region changes, faults and overload", Minutes: 1, ColdMinutes: 1,
-	Paths: words("server/cdc/ server/resolved_ts/ server/service/change_data e2e/process/feed"), Targets: servers,
-	Suites: []Suite{process("feed", "TestFeed", "-test.parallel=3").except(coreFeed).with(Core).sharded()},
+	Targets: servers,
+	Suites:  []Suite{process("feed", "TestFeed", "-test.parallel=3").except(coreFeed).with(Core).sharded()},
 }, {
 	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 3, ColdMinutes: 1,
-	Paths: words("pd/ lib/raft lib/pdchannel/ docs/reference/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
+	Debian: words("etcd-client"), Targets: servers,
 	Suites: []Suite{
 		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3").sharded(),
 		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
@@ -222,11 +218,10 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "tenants", About: "access control, keyspaces, rate limits and storage quotas", Minutes: 6, ColdMinutes: 1,
-	Paths: tenantPaths, Targets: servers,
-	Suites: []Suite{{Name: "tenants", Packages: "tenants", Args: bin + "-test.parallel=3", Load: Alone}},
+	Targets: servers,
+	Suites:  []Suite{{Name: "tenants", Packages: "tenants", Args: bin + "-test.parallel=3", Load: Alone}},
 }, {
 	Name: "faults", About: "chaos, power cuts, damaged and full disks; some tests need root", Minutes: 6, ColdMinutes: 1,
-	Paths:   words("server/raftstore/ server/storage/ lib/raft lib/engine/ lib/env/ e2e/shim/ e2e/process/chaos/"),
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
 	Suites: []Suite{
 		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
@@ -240,7 +235,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "availability", About: "restarts with a backlog, slow stores, broken links and the comparison of replicas", Minutes: 4, ColdMinutes: 1,
-	Paths: words("server/raftstore/ lib/raft pd/cluster/stop_check client/ctl/check_command"), Targets: servers,
+	Targets: servers,
 	Suites: []Suite{
 		availability("return", "TestCatchUp|TestColdRegions|TestNextStore|TestFollowerRead", "-test.parallel=2").with(Core),
 		availability("slow", slowStores, "-test.parallel=2"),
@@ -251,7 +246,6 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
-	Paths:   words("backup/ client/ctl/backup/ client/watch/ server/cdc/ server/backup/ server/importer/ pd/recovery/ protocol/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
 	Targets: servers,
 	Suites: []Suite{
 		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},
@@ -259,7 +253,6 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "bad-input", About: "malformed requests, floods and wrong start-ups", Minutes: 5, ColdMinutes: 2,
-	Paths:   words("lib/rpc/ lib/http/ server/service/ pd/service/"),
 	Targets: serversAnd("rpc-test-server rpc-test-client"),
 	Suites: []Suite{
 		// Without the two cases that wait for the servers' timeouts.
@@ -269,7 +262,6 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 4, ColdMinutes: 11,
-	Paths:   words("proto/ server/codec/ server/raftstore/apply/ lib/raftlog/ lib/base/cluster_format pd/cluster/ pd/meta/"),
 	Targets: servers, Prepare: []string{"e2e/setup/release last"},
 	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades,
 		Args: bin + `-old-bin="$(../setup/release last)"`}},
@@ -296,7 +288,6 @@ func tenantClients(name, run string) Suite {
 
 var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
-	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ examples/ docs/develop/clients.md"),
 	Debian:  clientPackages,
 	Targets: serversAnd("rpc-test-server libtikv"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
@@ -311,7 +302,6 @@ var clientGroups = []Group{{
 	},
 }, {
 	Name: "apps", About: "the C++ driver, the C library, JuiceFS, go-ycsb and etcdctl", Minutes: 3, ColdMinutes: 4,
-	Paths:  words("client/ lib/rpc/client pd/service/etcd/ e2e/interop/ e2e/bindings/"),
 	Debian: words("etcd-client"), Targets: serversAnd("driver-test txn-driver-test c-api-test"), GoPrograms: words("interop/ycsb"),
 	Suites: []Suite{
 		{Name: "juicefs", Packages: "interop/juicefs", Args: "-pd=@PD", Load: Core, Cluster: `-stores 3 -store-config "
@@ -334,8 +324,8 @@ var clientGroups = []Group{{
 	},
 }, {
 	Name: "python", About: "the Python package, also under faults", Minutes: 4, ColdMinutes: 3,
-	Paths: words("client/ lib/rpc/client docs/develop/python.md docs/develop/recipes.md"), Debian: words("procps"),
-	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"), Prepare: []string{"e2e/bindings/environment"},
+	Debian:  words("procps"),
+	Targets: serversAnd("check-list-append libtikv"), GoPrograms: words("process/chaos"), Prepare: []string{"e2e/bindings/environment"},
 	Suites: []Suite{
 		{Name: "pytest", Load: Core, Command: `TIKV_CTL="$BIN/tikv-ctl" HYPOTHESIS_STORAGE_DIRECTORY="$OUT/hypothesis" ` +
 			`../build/bindings/bin/python -B -m pytest -v -p no:cacheprovider bindings`},
@@ -344,11 +334,11 @@ var clientGroups = []Group{{
 	},
 }, {
 	Name: "python-install", About: "each way to install the Python package; needs root, and micromamba for five Pythons", Minutes: 5, ColdMinutes: 5,
-	Paths: words("client/python/ client/deps.txt cmake/"), Targets: servers, Prepare: []string{"make -s wheel"},
+	Targets: serversAnd("libtikv"), Prepare: []string{"make -s wheel"},
 	Suites: []Suite{{Name: "install", Packages: "platforms", Run: "TestPython", Args: bin, Load: Alone, Timeout: 2 * defaultTimeout}},
 }, {
 	Name: "tenant-clients", About: "the Go, Rust, Java and Python clients, JuiceFS and Milvus as tenants", Minutes: 4, ColdMinutes: 8,
-	Paths: tenantPaths, Debian: clientPackages, Targets: servers,
+	Debian: clientPackages, Targets: servers,
 	GoPrograms: words("interop/go-calls"), GoTests: words("conformance/kv/client conformance/kv/raw interop/juicefs"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python milvus; do ./install $client || exit; done"},
 	Suites: []Suite{
@@ -359,7 +349,7 @@ var clientGroups = []Group{{
 	},
 }, {
 	Name: "tidb", About: "a first query through the TiDB at TIDB_SERVER=path", Minutes: 1, ColdMinutes: 1,
-	Paths: words("server/coprocessor/"), Debian: words("default-mysql-client"), Targets: servers,
+	Debian: words("default-mysql-client"), Targets: servers,
 	Suites: []Suite{
 		{Name: "smoke", Packages: "sql", Run: "TestSmoke", Args: bin},
 		process("playground", "TestPlaygroundWithTiDB"),
@@ -368,23 +358,23 @@ var clientGroups = []Group{{
 
 var sanitizerGroups = []Group{{
 	Name: "sanitizers", About: "unit tests of the libraries and the store under ASan and UBSan", Minutes: 6, ColdMinutes: 9,
-	Paths: words("lib/ server/ cmake/"), Debian: clang, Preset: "asan",
+	Debian: clang, Preset: "asan",
 	Unit: "^(proto|protocol|lib|raft|server)_",
 }, {
 	Name: "sanitizers-rest", About: "the same for PD, the client and the simulator", Minutes: 4, ColdMinutes: 10,
-	Paths: words("pd/ client/"), Debian: clang, Preset: "asan",
+	Debian: clang, Preset: "asan",
 	Unit: "^(pd|client|backup|e2e)_",
 }, {
 	Name: "sanitizers-reconcile", About: "the same for the operator's reconciler", Minutes: 9, ColdMinutes: 5,
-	Paths: words("operator/"), Debian: clang, Preset: "asan",
+	Debian: clang, Preset: "asan",
 	Unit: "^operator_r", UnitParts: 4,
 }, {
 	Name: "sanitizers-operator", About: "the same for the rest of the operator", Minutes: 7, ColdMinutes: 5,
-	Paths: words("operator/"), Debian: clang, Preset: "asan",
+	Debian: clang, Preset: "asan",
 	Unit: "^operator_[^r]", UnitParts: 4,
 }, {
 	Name: "c-sanitizers", About: "the C library under ASan, UBSan and TSan, against real servers", Minutes: 1, ColdMinutes: 9,
-	Paths: words("client/c/ client/txn/ client/driver/ lib/rpc/client"), Debian: clang, Targets: servers,
+	Debian: clang, Targets: serversAnd("c-api-test"),
 	Prepare: []string{"cmake/build asan c-api-test", "cmake/build tsan c-api-test"},
 	Suites: []Suite{
 		{Name: "asan", Cluster: withAPIV2, Command: `../build/asan/bin/c-api-test '--gtest_filter=CApi.*' @PD`, Load: Core},
@@ -392,7 +382,6 @@ var sanitizerGroups = []Group{{
 	},
 }, {
 	Name: "fuzz", About: "every fuzz target's corpus, and ten seconds of libFuzzer on each", Minutes: 3, ColdMinutes: 9,
-	Paths:  words("e2e/fuzz/ lib/rpc/ lib/http/ lib/config/ server/codec/ server/service/ server/coprocessor/ pd/service/"),
 	Debian: clang, Preset: "asan", Targets: words("fuzzers"),
 	Unit:   "^fuzz_",
 	Suites: []Suite{{Name: "libfuzzer", Command: `FUZZ_SEED=1 fuzz/run "$OUT" 10`, Load: Alone}},

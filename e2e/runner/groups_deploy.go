@@ -6,7 +6,6 @@ var allPrograms = serversAnd("tikv-operator kubectl-tikv libtikv")
 
 var deploymentGroups = []Group{{
 	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 6, ColdMinutes: 3,
-	Paths:  words("charts/tikv-operator/files/alerts/ deploy/alerts/ deploy/grafana/ docs/runbooks/ lib/metrics/ pd/dashboard/"),
 	Debian: words("chromium chromium-driver curl etcd-client python3"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
 		{Name: "ours", Packages: "dashboards", Run: ownPanels, Args: bin},
@@ -16,8 +15,7 @@ var deploymentGroups = []Group{{
 	},
 }, {
 	Name: "deploy", About: "the packages, Compose and the systemd guide; needs root", Minutes: 4, ColdMinutes: 3,
-	Paths:  words("deploy/ cmake/ deps.txt Dockerfile e2e/systemd/ docs/start/installing.md docs/deploy/systemd.md docs/deploy/compose.md"),
-	Debian: words("curl file iproute2 python3 systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
+	Debian: words("deploy/packages.txt curl file iproute2 python3 systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
 		{Name: "bare_root", Packages: "platforms", Run: "TestDebianPackages", Args: bin},
 		{Name: "systemd", Command: `systemd/guide.py --bin "$BIN"`},
@@ -26,53 +24,44 @@ var deploymentGroups = []Group{{
 	},
 }, {
 	Name: "ansible", About: "the playbooks, on machines made of namespaces; needs root", Minutes: 12, ColdMinutes: 2,
-	Paths:  words("deploy/ansible/ deploy/systemd/ docs/deploy/ansible.md"),
-	Debian: words("curl file iproute2 python3 python3-apt python3-pymysql python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
+	Debian: words("deploy/packages.txt curl file iproute2 python3 python3-apt python3-pymysql python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
 	Suites: []Suite{{Name: "ansible", Packages: "ansible", Args: bin, Timeout: 2 * defaultTimeout}},
 }}
 
 var kubernetesGroups = []Group{
-	kubernetes("k8s", "the README's steps, and installing from a registry", 6, "Smoke Push TiDB",
-		"operator/ charts/ deploy/images deploy/push Dockerfile README.md e2e/k8s/"),
-	kubernetes("k8s-operations", "restarts and scaling under load", 8, "Operations", "operator/reconcile/"),
-	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 6, "Owner", "operator/kubectl/"),
-	kubernetes("k8s-troubles", "missing images, quotas and permissions", 7, "Troubles", "operator/kube/"),
-	kubernetes("k8s-slips", "mistakes in a spec", 6, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
-	kubernetes("k8s-machines", "failing nodes", 5, "Machines", ""),
-	kubernetes("k8s-nodes", "draining every node, with local volumes", 7, "DrainedNodes",
-		"operator/reconcile/replace operator/reconcile/lost_volumes deploy/argocd"),
-	kubernetes("k8s-lost-nodes", "deleting every node, with local volumes", 7, "DeletedNodes",
-		"operator/reconcile/replace operator/reconcile/lost_volumes deploy/argocd"),
-	kubernetes("k8s-mishaps", "sick neighbours, unused claims and a zone's late node", 8, "Mishaps LateNode",
-		"operator/reconcile/report_waits operator/node/pd_look operator/spec/data_location"),
-	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
-	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
-	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS", "operator/node/certificates"),
-	kubernetes("k8s-issuer", "issued certificates and their renewal", 8, "IssuedCertificates", "operator/node/certificates"),
-	kubernetes("k8s-tenants", "tenants, their certificates and their deletion", 6, "Tenants",
-		"docs/operate/tenants-kubernetes.md operator/reconcile/access operator/reconcile/tenant operator/spec/grants"),
-	kubernetes("k8s-objects", "deleting and editing what a cluster owns", 6, "OwnedObjects", "operator/reconcile/repair_metadata"),
-	kubernetes("k8s-secrets", "deleting and editing what a cluster names", 7, "NamedObjects OlderCRDs",
-		"operator/reconcile/dependencies operator/reconcile/lost_fields"),
-	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints", "operator/reconcile/capacity operator/reconcile/preflight"),
-	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
-	kubernetes("k8s-backups", "backups and encryption", 6, "Backups", "docs/recover/backup.md"),
-	kubernetes("k8s-standby", "a continuous backup, a standby and its promotion", 8, "Standby",
-		"docs/recover/standby-kubernetes.md operator/reconcile/continuous_backup operator/reconcile/follower operator/reconcile/standby"),
-	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries", "docs/recover/lost- operator/kubectl/ docs/reference/kubectl-plugin.md"),
-	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3", "charts/ docs/operate/upgrading.md")),
-	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4", "charts/"))),
+	kubernetes("k8s", "the README's steps, and installing from a registry", 6, "Smoke Push TiDB"),
+	kubernetes("k8s-operations", "restarts and scaling under load", 8, "Operations"),
+	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 6, "Owner"),
+	kubernetes("k8s-troubles", "missing images, quotas and permissions", 7, "Troubles"),
+	kubernetes("k8s-slips", "mistakes in a spec", 6, "Slips"),
+	kubernetes("k8s-machines", "failing nodes", 5, "Machines"),
+	kubernetes("k8s-nodes", "draining every node, with local volumes", 7, "DrainedNodes"),
+	kubernetes("k8s-lost-nodes", "deleting every node, with local volumes", 7, "DeletedNodes"),
+	kubernetes("k8s-mishaps", "sick neighbours, unused claims and a zone's late node", 8, "Mishaps LateNode"),
+	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones"),
+	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes"),
+	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS"),
+	kubernetes("k8s-issuer", "issued certificates and their renewal", 8, "IssuedCertificates"),
+	kubernetes("k8s-tenants", "tenants, their certificates and their deletion", 6, "Tenants"),
+	kubernetes("k8s-objects", "deleting and editing what a cluster owns", 6, "OwnedObjects"),
+	kubernetes("k8s-secrets", "deleting and editing what a cluster names", 7, "NamedObjects OlderCRDs"),
+	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints"),
+	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines"),
+	kubernetes("k8s-backups", "backups and encryption", 6, "Backups"),
+	kubernetes("k8s-standby", "a continuous backup, a standby and its promotion", 8, "Standby"),
+	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries"),
+	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3")),
+	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4"))),
 	withTool("helm4", fromRelease(kubernetes("k8s-gitops", "the charts as dependencies and as rendered manifests", 8,
-		"Helm3InOtherTools Helm4InOtherTools", "charts/"))),
-	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production",
-		"charts/tikv-cluster/ docs/deploy/production.md docs/deploy/network-policy.md")),
-	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease", "operator/api/ operator/spec/ charts/")),
-	fromLegacyRelease(kubernetes("k8s-upgrade-0.1", "upgrading the operator and the charts of the last 0.1.0", 8, "FromRelease Helm3", "")),
+		"Helm3InOtherTools Helm4InOtherTools"))),
+	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production")),
+	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease")),
+	fromLegacyRelease(kubernetes("k8s-upgrade-0.1", "upgrading the operator and the charts of the last 0.1.0", 8, "FromRelease Helm3")),
 }
 
 // kubernetes is a group of tests of e2e/k8s, each on a test bed of its own.
-func kubernetes(name, about string, minutes int, tests, paths string) Group {
-	g := Group{Name: name, About: "Kubernetes: " + about, Minutes: minutes, ColdMinutes: 7, Paths: words(paths),
+func kubernetes(name, about string, minutes int, tests string) Group {
+	g := Group{Name: name, About: "Kubernetes: " + about, Minutes: minutes, ColdMinutes: 7,
 		// Where Kubernetes cannot run, nothing is built for it, and the suites skip.
 		Prepare: []string{`! e2e/k8s/possible || { make -s images BUILD="${BUILD:-release}" && e2e/setup/install-packages e2e/k8s/packages.txt && e2e/k8s/components/build; }`}}
 	for _, test := range words(tests) {

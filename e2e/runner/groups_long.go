@@ -24,13 +24,14 @@ func longGroups() []Group {
 		Targets: servers,
 		Suites:  []Suite{{Name: "model", Packages: "backup/model", Args: bin + "-sequences=100 -test.parallel=10 $ARGS", Load: Alone}},
 	}, {
-		Name: "long-sim", About: "more simulator seeds, and RocksDB against its double", Minutes: 20, ColdMinutes: 8,
+		Name: "long-sim", About: "fresh simulator seeds, and RocksDB against its double", Minutes: 23, ColdMinutes: 8,
 		Debian: words("python3"), Targets: words("sim lib_engine_conformance_test"),
 		Unit: "^fuzz_",
 		Suites: []Suite{
-			sim("seeds", "--from 1 --count 200", Alone),
-			sim("disasters", "--disaster --from 1 --count 100", Alone),
-			sim("beyond_tolerance", "--beyond-tolerance --from 1 --count 20", Alone),
+			sim("seeds", "--count 200", Alone),
+			sim("disasters", "--disaster --count 100", Alone),
+			sim("drills", "--drill --count 200", Alone),
+			sim("beyond_tolerance", "--beyond-tolerance --count 20", Alone),
 			differential(1000), differential(2000),
 		},
 	}, {
@@ -103,13 +104,13 @@ func longGroups() []Group {
 }
 
 func strictOperations() Group {
-	g := kubernetes("long-k8s", "ten rolling restarts with one second for each request; needs an idle machine", 30, "Operations", "")
+	g := kubernetes("long-k8s", "ten rolling restarts with one second for each request; needs an idle machine", 30, "Operations")
 	g.Suites[0].Args = "-rounds=10 -pause=0 -deadline=1s"
 	return g
 }
 
 func largeKubernetes() Group {
-	g := kubernetes("large-k8s", "restarts with a backlog, under 10 MB/s of writes; needs an idle machine", 9, "Backlog", "")
+	g := kubernetes("large-k8s", "restarts with a backlog, under 10 MB/s of writes; needs an idle machine", 9, "Backlog")
 	g.Suites[0].Args = "$ARGS"
 	return g
 }

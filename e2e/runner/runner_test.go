@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -131,10 +132,30 @@ func TestCIOrdersGroups(t *testing.T) {
 		}
 		require.Equal(t, words(want), names)
 	}
-	g := Group{Paths: words("pd/"), Suites: []Suite{{Packages: "power"}}}
-	require.True(t, g.touchedBy(words("README.md pd/core/a.cc")))
-	require.True(t, g.touchedBy(words("e2e/power/a.go")))
-	require.False(t, g.touchedBy(words("README.md e2e/geo/a.go")))
+}
+
+func TestInputsFollowTheBuild(t *testing.T) {
+	graph, err := loadGraph("../..", Group{}.preset())
+	require.NoError(t, err)
+	for name, files := range map[string]struct{ in, out string }{
+		"backup":     {"client/watch/a.cc server/cdc/a.h docs/recover/lost-pd.md e2e/process/cluster/a.go", "operator/api/a.h e2e/geo/a.go"},
+		"upgrade":    {"lib/engine/a.h cmake/Toolchain.cmake e2e/released/testdata/a", "docs/recover/lost-pd.md server/cdc/README.md"},
+		"operator":   {"operator/api/a.h lib/base/a.h", "server/cdc/a.h"},
+		"python":     {"client/c/a.cc client/python/src/a.py docs/develop/recipes.md", "e2e/sim/world/a.cc"},
+		"monitoring": {"docs/runbooks/A.md pd/dashboard/static/a.js", "docs/develop/c.md"},
+		"deploy":     {"docs/deploy/systemd.md deploy/compose.yaml", "docs/develop/c.md"},
+		"clients":    {"docs/develop/clients.md examples/go/a.go", "operator/api/a.h"},
+		"k8s":        {"operator/api/a.h charts/tikv-operator/values.yaml README.md", "e2e/sim/world/a.cc"},
+	} {
+		groups, err := resolve([]string{name})
+		require.NoError(t, err)
+		in, err := graph.inputsOf(groups[0])
+		require.NoError(t, err)
+		assert.Empty(t, slices.DeleteFunc(words(files.in), in.include), name)
+		for _, file := range words(files.out) {
+			assert.False(t, in.include(file), "%s: %s", name, file)
+		}
+	}
 }
 
 func TestCILeavesOutWhatDoesNotFit(t *testing.T) {
@@ -186,10 +207,6 @@ func TestGroupsAreWellFormed(t *testing.T) {
 		for _, s := range g.Suites {
 			unique(g.Name + "/" + s.Name)
 			require.NotEqual(t, s.Packages == "", s.Command == "", s.Name)
-		}
-		for _, prefix := range g.Paths {
-			matches, _ := filepath.Glob("../../" + prefix + "*")
-			require.NotEmpty(t, matches, "%s: nothing begins with %s", g.Name, prefix)
 		}
 	}
 }

@@ -15,9 +15,6 @@ type Group struct {
 	Name, About string
 	// Long groups belong to `make test-long` instead of `make test-all` and CI.
 	Long bool
-	// Paths are prefixes of the files whose change moves the group to the front in CI.  The folders of its Go
-	// packages count too.
-	Paths []string
 	// Minutes is how long the suites take on two cores.  ColdMinutes is what the first run on a machine spends
 	// before them, after `make test`.  CI plans with both.
 	Minutes, ColdMinutes int
