@@ -21,21 +21,34 @@ func attempt(env []string, argv ...string) (string, error) {
 	return string(out), err
 }
 
-func TestUnsupportedSystem(t *testing.T) {
-	for _, system := range []string{"ID=ubuntu\nVERSION_ID=24.04", "ID=debian\nVERSION_ID=11", "ID=arch", ""} {
-		file := filepath.Join(t.TempDir(), "os-release")
-		if system != "" { // macOS has no such file.
-			require.NoError(t, os.WriteFile(file, []byte(system), 0o644))
+// Stand-ins for apt play a system that has none of the packages yet.
+func TestSystemsAreJudgedByTheirTools(t *testing.T) {
+	const advice = `.*Dockerfile.*SKIP_DEPS=1\.\n`
+	for name, c := range map[string]struct{ cmake, compiler, refusal string }{
+		"Ubuntu 24.04":  {"3.28.3-1build7", "4:13.2.0-7ubuntu1", ""},
+		"Ubuntu 22.04":  {"3.22.1-1ubuntu1", "4:11.2.0-1ubuntu1", "cmake 3.25"},
+		"a newer CMake": {"3.31.0", "4:11.2.0-1ubuntu1", `g\+\+ 12`},
+	} {
+		dir := t.TempDir()
+		for program, script := range map[string]string{"apt-get": "true", "dpkg-query": "false", "id": "echo 0",
+			"apt-cache": fmt.Sprintf(`[ "$2" = cmake ] && echo Candidate: %s || echo Candidate: %s`, c.cmake, c.compiler)} {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script), 0o755))
 		}
-		env := []string{"OS_RELEASE=" + file, "SKIP_DEPS=", "MAKEFLAGS="}
-		for _, target := range []string{"run", "test"} {
-			out, err := attempt(env, "make", "-s", "-C", checkout, target)
-			require.Error(t, err)
-			require.Regexp(t, `^A native build needs Debian 12 or 13 .*Dockerfile.*SKIP_DEPS=1\.\nmake.*Error 1\n$`, out)
+		env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "SKIP_DEPS=", "MAKEFLAGS="}
+		if c.refusal != "" {
+			for _, target := range []string{"run", "test"} {
+				out, err := attempt(env, "make", "-s", "-C", checkout, target)
+				require.Error(t, err, name)
+				require.Regexp(t, "^A native build needs "+c.refusal+advice+"make.*Error 1\n$", out)
+			}
+			env = append(env, "SKIP_DEPS=1")
 		}
-		out, err := attempt(env, "make", "-s", "-C", checkout, "deps", "SKIP_DEPS=1")
-		require.NoError(t, err, out)
+		out, err := attempt(env, "make", "-s", "-C", checkout, "deps")
+		require.NoError(t, err, "%s: %s", name, out)
 	}
+	out, err := attempt([]string{"PATH=" + t.TempDir(), "SKIP_DEPS="}, "bash", checkout+"/e2e/setup/install-packages", "cmake")
+	require.Error(t, err)
+	require.Regexp(t, "apt-get, which this system lacks"+advice, out)
 }
 
 func TestRocksDBOrigins(t *testing.T) {
