@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -121,6 +122,26 @@ func TestTablesLeaveTheRaftLog(t *testing.T) {
 	target.await("log GC", func() bool { return target.metric(0, strings.Replace(tablesIngested, "ingest_sst", "compact", 1)) > 0 })
 	target.crash()
 	target.holds(table, target.raw())
+}
+
+// The restore of a range is an import like any other.
+func TestRestoreWarnsOfALaterImport(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source, before, after := single(t, allow(url)), single(t, allow(url)), single(t, allow(url))
+	source.ctl("txn", "put", "a/1", "v")
+	first := source.backUp(url, "--incremental")
+	source.ctl("restore", url, "--prefix", "a/", "--to-prefix", "b/")
+	source.backUp(url, "--incremental")
+	for restore, warns := range map[*exec.Cmd]bool{
+		before.command("restore", url, "--time", fmt.Sprint(first.Timestamp+1)): true,
+		after.command("restore", url):                                           false,
+	} {
+		out, err := restore.CombinedOutput()
+		if err != nil || strings.Contains(string(out), `an import at key "b/`) != warns {
+			t.Errorf("%v: %v: %s", restore, err, out)
+		}
+	}
 }
 
 func TestDamagedBackup(t *testing.T) {

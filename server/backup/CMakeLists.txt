@@ -4,6 +4,6 @@ tikv_library(NAME server_backup
   PCH proto)
 
 tikv_test(NAME server_backup_test
-  SOURCES range_change_items_test.cc rewriter_test.cc scan_test.cc
+  SOURCES range_change_items_test.cc rewriter_test.cc scan_test.cc idle_cpu_test.cc
   DEPS server_backup lib_engine_mem lib_sim
   PCH proto)

@@ -35,8 +35,8 @@ uint64_t AvailableOf(uint64_t capacity, uint64_t used, uint64_t disk_available);
 // One measurement of a file system that the store writes to, in bytes.
 struct WatchedDisk {
   disk_usage::DiskUsage usage() const { return DiskUsageOf(available, reserve); }
-  // GC and compactions need space to free space, so they go on for longer than clients' deletes.
-  // Otherwise those could fill the disk for good.
+  // GC, compactions and deletes need space to free space, so they go on for longer than other
+  // writes.
   bool HasRoomToReclaim() const { return reserve == 0 || available > reserve / 4; }
 
   std::string_view name;  // "data" or "raft".

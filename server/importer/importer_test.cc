@@ -267,7 +267,9 @@ TEST_F(ImporterTest, ARetryContinuesAfterTheLastAppliedChunk) {
                              Stage(BatchOf({"e", "f"})).value()};
   engine_.fail_after = 3;
   engine_.error = RegionError::NotLeader(RegionId(7), nullptr);
-  EXPECT_TRUE(Ingest(files).has_not_leader());
+  const auto error = Ingest(files);
+  EXPECT_TRUE(error.has_not_leader());
+  EXPECT_NE(error.message().find("a part of the import may be visible"), std::string::npos);
   EXPECT_TRUE(cleared_on_peers_.empty());
   EXPECT_FALSE(Version(engine::Cf::kWrite, "f"));
 

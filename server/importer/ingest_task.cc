@@ -30,6 +30,12 @@ RegionError MustBeWrittenAgain(const absl::Status& reason) {
   return RegionError(std::move(error));
 }
 
+RegionError AfterPartialIngestion(RegionError error) {
+  std::unique_ptr<errorpb::Error> told(error.Release());
+  told->mutable_message()->append("; a part of the import may be visible until it is repeated");
+  return RegionError(std::move(told));
+}
+
 // The current state of region `id` according to an EpochNotMatch, or null.
 const metapb::Region* CurrentRegion(const RegionError& error, RegionId id) {
   for (const metapb::Region& region : error.proto().epoch_not_match().current_regions()) {
@@ -234,6 +240,8 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   }
 
   void Finish(RegionError error, bool discard_files) {
+    if (error && outcome_ != RangeChangeLog::Outcome::kUnchanged)
+      error = AfterPartialIngestion(std::move(error));
     IngestOutcome outcome{std::move(error), {}};
     if (discard_files) outcome.obsolete_files = std::move(names_);
     for (const std::string& name : outcome.obsolete_files) ports_.staging->RemoveByPrefix(name);

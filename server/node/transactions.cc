@@ -16,7 +16,7 @@ Transactions::Transactions(const TransactionsDependencies& deps)
                                                deps.api == ApiVersion::kV2),
                               deps.engine),
           [this](RegionId region, PeerId peer) { return resolver.ClosedTs(region, peer); },
-          std::bind_front(&RequestGate::HasLookalikes, deps.gate)}),
+          std::bind_front(&RequestGate::HasLookalikes, deps.gate), deps.log}),
       detector(deps.pd, deps.streams, deps.clock, deps.strand,
                std::bind_front(&LockWaits::OnDeadlock, &storage.waits())),
       deadlocks(deps.clock, deps.metrics),

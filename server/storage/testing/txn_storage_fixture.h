@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/log/output.h"
 #include "lib/sim/scheduler.h"
 #include "server/codec/keys.h"
 #include "server/storage/locks/wait_for_graph.h"
@@ -166,19 +167,22 @@ class TxnStorageTest : public testing::Test {
   ReadScheduler reads_{&engine_, strand_.get(), machine_.clock(), {.max_result_bytes = 1 << 20}};
   metrics::Registry metrics_;
   WaitForGraph graph_;
-  TxnStorage storage_{{&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_,
-                       [this](auto done) {
-                         if (pd_time_) std::move(done)(*pd_time_);
-                       },
-                       [this](const deadlock::DeadlockRequest& request) {
-                         if (auto found = graph_.Apply(request, machine_.clock()->Now()))
-                           storage_.waits().OnDeadlock(*found);
-                       },
-                       [this] { return cluster_format_; },
-                       has_safe_points_
-                           ? SafePointSource([this](auto done) { std::move(done)(safe_points_); })
-                           : nullptr,
-                       [this](RegionId, PeerId) { return closed_ts_; }}};
+  std::string server_log_;
+  TxnStorage storage_{
+      {&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_,
+       [this](auto done) {
+         if (pd_time_) std::move(done)(*pd_time_);
+       },
+       [this](const deadlock::DeadlockRequest& request) {
+         if (auto found = graph_.Apply(request, machine_.clock()->Now()))
+           storage_.waits().OnDeadlock(*found);
+       },
+       [this] { return cluster_format_; },
+       has_safe_points_ ? SafePointSource([this](auto done) { std::move(done)(safe_points_); })
+                        : nullptr,
+       [this](RegionId, PeerId) { return closed_ts_; }, [] { return false; },
+       log::Logger(log::FunctionOutput([this](std::string_view line) { server_log_ += line; }),
+                   machine_.clock())}};
 };
 
 }  // namespace tikv::server::txn_testing

@@ -2,7 +2,7 @@ tikv_library(NAME server_storage_txn
   SOURCES check_secondary_locks.cc check_txn_status.cc collect_garbage.cc command_task.cc command_time.cc commit.cc
     delete_range.cc flashback.cc flashback_task.cc flush.cc heart_beat.cc lock_replicator.cc mvcc_get.cc pessimistic_lock.cc prewrite.cc read.cc
     range_deletions.cc resolve_lock.cc rollback.cc safe_points.cc sweep_joiner.cc timestamp_oracle.cc txn_metrics.cc txn_storage.cc
-  DEPS server_storage_locks server_storage_mvcc server_storage_scheduler proto
+  DEPS server_storage_locks server_storage_mvcc server_storage_scheduler lib_log proto
   PCH proto)
 
 tikv_test(NAME server_storage_txn_test

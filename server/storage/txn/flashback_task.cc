@@ -8,6 +8,11 @@
 namespace tikv::server {
 namespace {
 
+// Whether the lock's transaction may have committed although the lock is still there.
+bool MayHaveCommitted(const LockRecord& lock, const TxnKey& key) {
+  return ChangesValue(lock.type) && (lock.primary != key.plain || lock.async_commit);
+}
+
 // Is refused like a command with these timestamps on this range, if the range lies outside the
 // region, and if its state at the version is still unknown.
 class TimestampCheck final : public Command {
@@ -39,9 +44,7 @@ class TimestampCheck final : public Command {
     const uint64_t version = plan_.history_ts;
     for (KeyCursor keys(&scope->reader, engine::Cf::kLock); keys.key() != nullptr; keys.Next()) {
       const std::optional<LockRecord> lock = scope->reader.Lock(*keys.key());
-      if (!lock || !ChangesValue(lock->type) ||
-          (lock->primary == keys.key()->plain && !lock->async_commit))
-        continue;
+      if (!lock || !MayHaveCommitted(*lock, *keys.key())) continue;
       const uint64_t floor =
           std::max({lock->start_ts, lock->commit_floor, scope->known.pushed.Limit(lock->txn())});
       if (floor >= version || lock->min_commit_ts > version) continue;
@@ -118,6 +121,23 @@ void FlashbackTask::Freeze(Self self, int times) {
       header_, /*frozen=*/true, [this, times, self = std::move(self)](WriteResult result) mutable {
         result.error ? Fail(std::move(result.error)) : Freeze(std::move(self), times - 1);
       });
+}
+
+// Such a lock cannot be waited for, since its primary's region may be frozen already.  The reply
+// has no room for a warning.
+Refusal FlashbackTask::Run(Scope* scope) {
+  for (const TxnKey& key : scope->keys) {
+    if (has_warned_ || plan().flashback->last) break;
+    const std::optional<LockRecord> lock = scope->reader.Lock(key);
+    if (!lock || !MayHaveCommitted(*lock, key)) continue;
+    has_warned_ = true;
+    LOG_WARN(storage_->deps_.log,
+             "a flashback rolls back a transaction that may have committed; the history that it "
+             "undoes may have only a part of it",
+             {"region_id", header_.region.value}, {"start_ts", lock->start_ts},
+             {"version", plan().history_ts});
+  }
+  return command_->Run(scope);
 }
 
 void FlashbackTask::Finish() {

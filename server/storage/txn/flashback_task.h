@@ -23,7 +23,7 @@ class FlashbackTask final : public Command {
                     std::unique_ptr<Command> command);
 
   const Plan& plan() const override { return command_->plan(); }
-  Refusal Run(Scope* scope) override { return command_->Run(scope); }
+  Refusal Run(Scope* scope) override;
   void Finish() override;
   void Refuse(KeyError error) override { command_->Refuse(std::move(error)); }
   void Fail(StorageError error) override { command_->Fail(std::move(error)); }
@@ -42,6 +42,7 @@ class FlashbackTask final : public Command {
   TxnStorage* const storage_;
   RequestHeader header_;
   const std::shared_ptr<Command> command_;
+  bool has_warned_ = false;
 };
 
 }  // namespace tikv::server

@@ -111,5 +111,15 @@ TEST_F(FlashbackTest, DoesNotRestoreAPartOfATransaction) {
   EXPECT_TRUE(engine_.in_flashback);
 }
 
+TEST_F(FlashbackTest, SaysWhenItCutsATransactionInTheHistoryThatItUndoes) {
+  Call<PrewriteResponse>(Puts(25, {"never committed"}));
+  Call<PrewriteResponse>(Puts(30, {"primary", "secondary"}));
+  ASSERT_FALSE(Commit(30, 35, "primary").has_error());
+  ASSERT_EQ(Prepare(20), "");
+  EXPECT_THAT(server_log_, HasSubstr("start_ts=30"));
+  ASSERT_EQ(Finish(20), "");
+  for (const char* key : {"primary", "secondary"}) EXPECT_EQ(Get(110, key), "") << key;
+}
+
 }  // namespace
 }  // namespace tikv::server::txn_testing

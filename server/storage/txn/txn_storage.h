@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "lib/base/cluster_format.h"
+#include "lib/log/logger.h"
 #include "server/storage/locks/lock_waits.h"
 #include "server/storage/locks/read_barrier.h"
 #include "server/storage/scheduler/latches.h"
@@ -34,6 +35,7 @@ struct TxnDependencies {
   // Up to which timestamp a replica on this store can serve reads by itself.
   std::function<uint64_t(RegionId, PeerId)> closed_ts = [](RegionId, PeerId) { return 0; };
   std::function<bool()> has_lookalikes = [] { return false; };  // See protocol::kLookalikeKeys.
+  log::Logger log = {};
 };
 
 // May change at any time.

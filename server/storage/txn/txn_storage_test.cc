@@ -257,6 +257,7 @@ TEST_F(TxnStorageTest, DeleteRangeWaitsForAnAsyncCommit) {
 }
 
 TEST_F(TxnStorageTest, DeleteRangeKeepsThePrimaryOfAnUnfinishedCommit) {
+  engine_.NextTerm(scheduler_.Now());
   Callback<absl::StatusOr<std::set<uint64_t>>> census;
   storage_.deletions().SetCensus([&](auto done) { census = std::move(done); });
   Call<PrewriteResponse>(Puts(10, {"a", "z"}));
