@@ -497,6 +497,25 @@ TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {
   EXPECT_TRUE(Running().empty());
 }
 
+TEST_F(Jobs, GcStaysOffAfterARebuildUntilTheUserTurnsItOn) {
+  api::TikvCluster& cluster = seen_.cluster;
+  const auto rebuilt = std::exchange(seen_.pd, std::nullopt);
+  cluster.spec.gc.lifetime = absl::Hours(1);
+  cluster.status.recovery.request = R"({"action": "rebuild-pd"})";
+  cluster.status.recovery.phase = api::kRunning;
+  cluster.status.recovery.args = {"recover-pd"};
+  for (const auto& member : seen_.pd_members)
+    cluster.status.recovery.founders.push_back(member.meta.name);
+  After(absl::Seconds(1));
+  seen_.pd = rebuilt;
+  End(0);
+  After(absl::Hours(1));
+  EXPECT_EQ(cluster.status.gc_lifetime, "Suspended");
+  seen_.pd.value().gc_lifetime = absl::Hours(2);
+  After(absl::Seconds(1));
+  EXPECT_EQ(cluster.status.gc_lifetime, "1h");
+}
+
 TEST_F(Jobs, ALostQuorumIsDiagnosedOnceItOutlastsARestart) {
   auto& pd = seen_.pd.value();
   pd.health.value().without_quorum = 5;

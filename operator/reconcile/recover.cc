@@ -143,6 +143,7 @@ void RestartEmpty(Pass& pass, Member* member) {
 void PrepareRebuild(Pass& pass) {
   pass.recovering_pd = true;
   if (pass.seen.pd) return;
+  if (pass.cluster.spec.gc.lifetime) pass.cluster.status.gc_lifetime = kGcSuspended;
   for (Member& member : pass.members) {
     IsAmong(pass.cluster.status.recovery.founders, member) ? RestartEmpty(pass, &member)
                                                            : member.Leave(api::kSuperseded);

@@ -46,6 +46,8 @@ void LearnFromPd(Pass& pass);
 void RecoverPd(Pass& pass);
 // On request, recovers regions that have lost their quorum, or rebuilds PD from the stores.
 void Recover(Pass& pass);
+// status.gcLifetime from a rebuild of PD until the user turns GC on again.
+inline constexpr char kGcSuspended[] = "Suspended";
 // It is to start empty, with --await-recovery.
 bool AwaitsRebuild(const Pass& pass, const Member& member);
 

@@ -24,6 +24,12 @@ void TuneGc(Pass& pass) {
   const absl::Duration lifetime = wanted.value_or(absl::ZeroDuration());
   const std::optional<absl::Duration>& actual = pass.seen.pd->gc_lifetime;
   const bool applied = actual.value_or(absl::ZeroDuration()) == lifetime;
+  if (managed == kGcSuspended && !applied && actual == absl::ZeroDuration()) {
+    return pass.Do(Event{api::RefTo(pass.cluster), true, "GcSuspended",
+                         fmt::format("the rebuilt PD has lost its GC barriers and keyspaces; bring "
+                                     "them back, and then run `tikv-ctl gc lifetime {}`",
+                                     absl::FormatDuration(lifetime))});
+  }
   if (wanted || applied) managed = wanted ? absl::FormatDuration(*wanted) : "";
   if (applied) return;
   if (actual) return pass.Do(PdCall{pdapi::SetGcLifetime{lifetime}});

@@ -537,7 +537,7 @@ spec:
                 masterKeys: {type: array, items: {type: string}, description: Fingerprints of the master keys that the volumes need.}
                 guardedSecrets: {type: array, items: {type: string}, description: Secrets that the operator's chart keeps from being deleted.}
                 fieldsRecorded: {type: boolean, description: Tells the operator that no older CRD has erased fields since it last looked.}
-                gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD.}
+                gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD. It is Suspended after PD was rebuilt.}
                 access:
                   description: State of access control.
                   type: object
