@@ -34,9 +34,9 @@ absl::Status CheckOptions(const TxnOptions& options) {
 
 absl::Status CheckActive(const TxnState& txn) {
   if (txn.phase == TxnState::Phase::kActive) return absl::OkStatus();
-  return FailedPrecondition("the transaction {}", txn.phase == TxnState::Phase::kEnded
-                                                      ? "has ended"
-                                                      : "failed to flush and must be rolled back");
+  if (txn.phase == TxnState::Phase::kEnded) return FailedPrecondition("the transaction has ended");
+  return FailedPrecondition("the transaction {} and must be rolled back",
+                            txn.options.pipelined ? "failed to flush" : "has locked too much data");
 }
 
 absl::Status CheckWrite(const TxnState& txn, std::string_view value) {
@@ -221,7 +221,13 @@ PairsCallback CachingValues(std::shared_ptr<TxnState> txn, Keys keys, PairsCallb
         ++pair;
       }
     }
-    std::move(done)(cached.ok() ? std::move(read) : cached);
+    if (cached.ok()) return std::move(done)(std::move(read));
+    // The keys are locked, so the commit would not notice that later reads of them were stale.
+    if (txn->phase == TxnState::Phase::kActive) txn->phase = TxnState::Phase::kFailed;
+    std::move(done)(MakeError(
+        TxnError::kTooLarge,
+        fmt::format("the values of the locked keys exceed the transaction's limit of {} bytes",
+                    txn->options.max_buffer_bytes)));
   };
 }
 
@@ -355,7 +361,7 @@ void AsyncTxn::Flush(Callback<absl::Status> done) {
   Prepare(state_, snapshot_,
           [txn = state_, done = std::move(done)](const absl::Status& status) mutable {
             if (!status.ok() && txn->phase == TxnState::Phase::kActive) {
-              txn->phase = TxnState::Phase::kFlushFailed;
+              txn->phase = TxnState::Phase::kFailed;
             }
             std::move(done)(status);
           });
@@ -375,7 +381,12 @@ void AsyncTxn::Commit(Callback<absl::StatusOr<CommitResult>> done) {
 void AsyncTxn::Rollback(Callback<absl::Status> done) {
   if (ended()) return std::move(done)(CheckActive(*state_));
   state_->phase = TxnState::Phase::kEnded;
-  RollBackTxn(state_, std::move(done));
+  // The caller may not wait for it, but a client that closes must.
+  RollBackTxn(state_, [done = std::move(done), counted = state_->context->background->Begin()](
+                          const absl::Status& status) mutable {
+    std::move(counted)(status);
+    std::move(done)(status);
+  });
 }
 
 bool AsyncTxn::Interrupt() {

@@ -33,7 +33,7 @@ class Heartbeat {
 
 // Work in the background touches neither `phase` nor `buffer`, which the user's thread may.
 struct TxnState : std::enable_shared_from_this<TxnState> {
-  enum class Phase { kActive, kFlushFailed, kEnded };
+  enum class Phase { kActive, kFailed, kEnded };
 
   TxnState(TxnContext* context, const TxnOptions& options, uint64_t start_ts);
 

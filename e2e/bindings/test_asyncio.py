@@ -120,3 +120,14 @@ def test_writing_ahead_of_a_scan_is_refused(run):
 
     with pytest.raises(tikvdb.InvalidStateError, match="yet to reach"):
         run(scenario)
+
+
+def test_a_cancelled_scan_loses_nothing(run, tikv_cluster, paused):
+    async def scenario(db):
+        await move(db, "a", "b")
+        scan = (await db.snapshot()).scan()
+        with paused(tikv_cluster), pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(anext(scan), 0.1)
+        return [key async for key, _ in scan]
+
+    assert run(scenario) == [b"a", b"b"]

@@ -224,3 +224,44 @@ def test_a_snapshot_of_now_has_the_last_commit(db):
         assert add(db, "k") == int(db.snapshot(datetime.datetime.now()).get("k"))
     with pytest.raises(ValueError, match="ahead of the cluster's clock"):
         db.snapshot(datetime.datetime.now() + datetime.timedelta(hours=1))
+
+
+@pytest.mark.parametrize("count", [5, 32, 200])
+@pytest.mark.parametrize("reverse", [False, True])
+def test_an_open_scan_sees_the_newest_value_of_a_key_that_is_locked_ahead(db, count, reverse):
+    keys = sorted((b"%03d" % i for i in range(count + 1)), reverse=reverse)
+    db.run(lambda txn: [txn.put(key, "old") for key in keys[:-1]])
+    with db.transaction(pessimistic=True) as txn:
+        db.run(lambda rival: [rival.put(key, "new") for key in keys])
+        scan = txn.scan(reverse=reverse)
+        assert next(scan) == (keys[0], b"old")
+        txn.get_for_update(keys[1])
+        assert next(scan) == (keys[1], b"new")
+        txn.lock(iter(keys[-2:]))
+        assert list(scan) == [(key, b"new" if key in keys[-2:] else b"old") for key in keys[2:]]
+
+
+def test_a_locked_value_that_is_too_large_fails_the_transaction(db):
+    txn = db.transaction(pessimistic=True, max_bytes=1000)
+    db.run(lambda rival: rival.put("k", bytes(2000)))
+    with pytest.raises(tikvdb.TooLargeError, match="locked keys"):
+        txn.lock(["k"])
+    with pytest.raises(tikvdb.InvalidStateError):
+        txn.get("k")
+    txn.rollback()
+
+
+def test_an_exception_that_closes_the_client_leaves_no_lock(db, tikv_cluster):
+    for _ in range(20):
+        with pytest.raises(KeyError), tikvdb.connect(tikv_cluster.pd) as other:
+            other.run(lambda txn: {}[txn.get_for_update("k")], pessimistic=True)
+        with db.transaction(pessimistic=True, lock_timeout=0) as txn:
+            txn.lock(["k"])
+
+
+def test_a_scan_goes_on_after_an_error(db, tikv_cluster, paused):
+    add(db, "k")
+    scan = db.snapshot().scan(timeout=2)
+    with paused(tikv_cluster), pytest.raises(tikvdb.DeadlineExceededError):
+        next(scan)
+    assert list(scan) == [(b"k", b"1")]

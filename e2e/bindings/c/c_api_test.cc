@@ -201,6 +201,7 @@ TEST_F(CApi, EveryCallbackRunsOnceWhileTheClientGoes) {
 
 TEST_F(CApi, ACallbackMayDestroyItsClient) {
   const auto holder = Hold();
+  const auto holders_client = std::exchange(client_, Connect());  // Closing it would free the key.
   tikv_future* first = tikv_txn_lock(Begin(&kPatient).get(), &key_, 1);
   tikv_future* second = tikv_txn_lock(Begin(&kPatient).get(), &key_, 1);
   const auto destroy = [](tikv_future*, void* argument) {

@@ -46,6 +46,11 @@ def connect_raw(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) ->
     return RawClient(_native.connect(True, pd, **options).result())
 
 
+def _raising(error: BaseException) -> Iterator[Pair]:
+    yield from ()
+    raise error
+
+
 class _Reads(BaseReader):
     def get(self, key: Data, *, timeout: float | None = None) -> bytes | None:
         """The value of a key, or None if it has none."""
@@ -67,8 +72,14 @@ class _Reads(BaseReader):
 
     def _pages(self, pager: Pager, timeout: float | None) -> Iterator[Iterator[Pair]]:
         self._begin_scan(pager)
-        while pager.has_more():
-            yield pager.take(pager.request(self._reader, timeout))
+        while True:
+            try:
+                if not pager.has_more():
+                    return
+                page = pager.take(pager.request(self._reader, timeout))
+            except BaseException as error:  # Raised here, it would end the scan as if that were complete.
+                page = _raising(error)
+            yield page
 
 
 class Snapshot(_Reads):
@@ -92,15 +103,16 @@ class Transaction(BaseTransaction, _Reads):
         A pessimistic transaction locks the key now, and from then on reads its newest value. An
         optimistic one fails at the commit if the key has changed.
         """
+        self._note_locks((key,))
         return self._txn.get_for_update(key).result()
 
     def get_many_for_update(self, keys: Iterable[Data]) -> dict[bytes, bytes]:
         """As `get_for_update`, for several keys."""
-        return self._txn.get_many_for_update(keys).result()
+        return self._txn.get_many_for_update(self._note_locks(keys)).result()
 
     def lock(self, keys: Iterable[Data]) -> None:
         """As `get_many_for_update`, without returning the values."""
-        self._txn.lock(keys).result()
+        self._txn.lock(self._note_locks(keys)).result()
 
     def commit(self) -> int:
         """Returns the commit timestamp. After any Error but UndeterminedError, nothing was written."""

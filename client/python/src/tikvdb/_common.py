@@ -96,6 +96,16 @@ class BaseTransaction(BaseReader):
         for pager in self._scans or ():
             pager.note_write(_native.to_bytes(key))
 
+    def _note_locks(self, keys: Iterable[Data]) -> Iterable[Data]:
+        """Returns the keys, since it may have used an iterator up."""
+        if not self._scans or not self._options.get("pessimistic") or isinstance(keys, str):
+            return keys
+        listed = [_native.to_bytes(key) for key in keys]
+        for pager in self._scans:
+            for key in listed:
+                pager.note_lock(key)
+        return listed
+
     @classmethod
     def _join(cls, target: object, needs: TransactionOptions) -> BaseTransaction:
         """Checks the first argument of a transactional function, if that is no client."""

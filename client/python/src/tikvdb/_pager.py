@@ -33,6 +33,7 @@ class Pager:
         self._ended = False
         self._page: list[Pair] = []
         self._unread = iter(self._page)
+        self._request_is_stale = False
         self._written_ahead: bytes | None = None
 
     def has_more(self) -> bool:
@@ -46,10 +47,13 @@ class Pager:
                 f"the transaction has written {self._written_ahead[:100]!r}, which its scan had yet to reach; "
                 "take list(txn.scan(...)) before writing to the range"
             )
+        if self._ended:
+            self._left = 0
         self._page_size = min(self._page_size, self._left)
-        return self._left > 0 and not self._ended
+        return self._left > 0
 
     def request(self, reader: _native._Reader, timeout: float | None) -> _native.Future[tuple[list[Pair], int]]:
+        self._request_is_stale = False
         bounds = (self._start, self._end, self._prefix)
         return reader.scan(bounds, self._page_size, self._reverse, self._keys_only, timeout)
 
@@ -61,19 +65,36 @@ class Pager:
                 raise
             self._page_size //= 2
             return iter(())
+        if self._request_is_stale:
+            return iter(())
         self._ended = len(pairs) < self._page_size or (self._reverse and not pairs[-1][0])
         self._page_size = next_size
-        self._page = pairs if self._written_ahead is None else []
+        self._page = pairs
         self._unread = iter(self._page)
         return self._unread
 
     def note_write(self, key: bytes) -> None:
         """Fails the scan's next step if the key lies ahead: whether it showed would depend on the pages."""
-        read = len(self._page) - operator.length_hint(self._unread)
-        start, end = self._range_after(read)
-        if key.startswith(self._prefix) and start <= key and (key < end or not end):
+        if self._comes_after(key, self._pairs_read()):
             self._written_ahead = key
-            del self._page[read:]
+            self._drop_unread()
+
+    def note_lock(self, key: bytes) -> None:
+        """A pessimistic lock gives the key its newest value, so a page that covers it is read again."""
+        is_on_later_page = self._page and not self._ended and self._comes_after(key, len(self._page))
+        if self._comes_after(key, self._pairs_read()) and not is_on_later_page:
+            self._drop_unread()
+
+    def _pairs_read(self) -> int:
+        return len(self._page) - operator.length_hint(self._unread)
+
+    def _drop_unread(self) -> None:
+        del self._page[self._pairs_read() :]
+        self._ended, self._request_is_stale = False, True
+
+    def _comes_after(self, key: bytes, count: int) -> bool:
+        start, end = self._range_after(count)
+        return key.startswith(self._prefix) and start <= key and (key < end or not end)
 
     def _range_after(self, count: int) -> tuple[bytes, bytes]:
         """What is left after so many pairs of the page."""

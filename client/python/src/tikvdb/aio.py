@@ -11,7 +11,7 @@ import contextlib
 import functools
 import inspect
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
@@ -67,6 +67,29 @@ def connect_raw(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) ->
     return _open(_native.connect(True, pd, **options), RawClient)
 
 
+class _Scan(AsyncIterator[Pair]):
+    """No generator: after an error, that would end as if the scan were complete."""
+
+    def __init__(self, source: BaseReader, pager: Pager, timeout: float | None) -> None:
+        self._source, self._pager, self._timeout = source, pager, timeout
+        self._page: Iterator[Pair] = iter(())
+        self._waiting = False
+
+    async def __anext__(self) -> Pair:
+        while (pair := next(self._page, None)) is None:
+            if self._waiting:
+                raise InvalidStateError("the scan is already being read")
+            if not self._pager.has_more():
+                raise StopAsyncIteration
+            self._source._begin_scan(self._pager)
+            self._waiting = True
+            try:
+                self._page = self._pager.take(await finished(self._pager.request(self._source._reader, self._timeout)))
+            finally:
+                self._waiting = False
+        return pair
+
+
 class _Reads(BaseReader):
     async def get(self, key: Data, *, timeout: float | None = None) -> bytes | None:
         """The value of a key, or None if it has none."""
@@ -76,15 +99,11 @@ class _Reads(BaseReader):
         """Those of the keys that exist, as bytes and in order, with their values."""
         return await result_of(self._reader.get_many(keys, timeout))
 
-    async def scan(
+    def scan(
         self, start: Data = b"", end: Data = b"", *, timeout: float | None = None, **options: Unpack[ScanOptions]
     ) -> AsyncIterator[Pair]:
         """The pairs from `start` up to but not including `end`, for `async for`."""
-        pager = Pager(start, end, **options)
-        self._begin_scan(pager)
-        while pager.has_more():
-            for pair in pager.take(await finished(pager.request(self._reader, timeout))):
-                yield pair
+        return _Scan(self, Pager(start, end, **options), timeout)
 
 
 class Snapshot(_Reads):
@@ -100,15 +119,16 @@ class Transaction(BaseTransaction, _Reads):
 
     async def get_for_update(self, key: Data) -> bytes | None:
         """As `get`, and nobody else can write the key before this transaction commits."""
+        self._note_locks((key,))
         return await result_of(self._txn.get_for_update(key))
 
     async def get_many_for_update(self, keys: Iterable[Data]) -> dict[bytes, bytes]:
         """As `get_for_update`, for several keys."""
-        return await result_of(self._txn.get_many_for_update(keys))
+        return await result_of(self._txn.get_many_for_update(self._note_locks(keys)))
 
     async def lock(self, keys: Iterable[Data]) -> None:
         """As `get_many_for_update`, without returning the values."""
-        await result_of(self._txn.lock(keys))
+        await result_of(self._txn.lock(self._note_locks(keys)))
 
     async def commit(self) -> int:
         """Returns the commit timestamp. After any Error but UndeterminedError, nothing was written."""
