@@ -56,8 +56,10 @@ absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std:
     if (response->status == 200 && !reply.is_discarded()) return reply;
     if (response->status == 200) return Internal("{}{} returned invalid JSON", url, path);
     const absl::Status refusal = RefusalOf(*response);
-    if (response->status != 503) return refusal;
-    errors += fmt::format("; {}: {}", url, Message(refusal));  // This member knows no leader.
+    // 503: this member knows no leader.  502: its leader did not answer, but may have made a
+    // change.
+    if (response->status != 503 && (response->status != 502 || method != "GET")) return refusal;
+    errors += fmt::format("; {}: {}", url, Message(refusal));
   }
   return Unavailable("no PD member answers{}", errors);
 }

@@ -21,7 +21,8 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
   std::string errors;
   for (const std::string& endpoint : endpoints) {
     const auto response = client->Fetch({.url = endpoint + path, .timeout = timeout});
-    if (response.ok() && response->status == 403) return RefusalOf(*response);
+    if (response.ok() && (response->status == 403 || response->status == 500))
+      return RefusalOf(*response);
     if (response.ok() && response->status == 200) {
       json body = json::parse(response->body, nullptr, /*allow_exceptions=*/false);
       if (!body.is_discarded()) return body;
@@ -132,6 +133,7 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
   status.members = ParseMembers(members, health);
   // Before the first store has come PD answers 500 here: a cluster without stores.
   const auto stores = Get(client, endpoints, "/pd/api/v1/stores", timeout);
+  if (!PdAnswered(stores.status(), 500)) status.stores_listed = stores.status();
   if (!stores.ok()) return status;
   for (const json& entry : MemberOf(*stores, "stores")) status.stores.push_back(ParseStore(entry));
   std::ranges::sort(status.stores, {}, &StoreStatus::id);

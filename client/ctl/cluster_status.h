@@ -48,6 +48,7 @@ struct ClusterStatus {
   // "raw" and "txn", as far as PD has recorded them; it does so only under API V1.
   std::vector<std::string> key_kinds = {};
   std::vector<std::string> warnings = {};
+  absl::Status stores_listed;  // A PD without a leader still names its members.
 };
 
 // Asks the first endpoint that answers ("http://127.0.0.1:2379").  Unavailable names them all.

@@ -127,6 +127,7 @@ absl::StatusOr<std::vector<CompactedStore>> RunCompact(
     const CompactCommand& command, absl::FunctionRef<void(std::string_view)> progress) {
   ASSIGN_OR_RETURN(const auto range, RegionKeysOf(command));
   ASSIGN_OR_RETURN(const ClusterStatus cluster, FetchClusterStatus(http, pd_urls));
+  RETURN_IF_ERROR(cluster.stores_listed);
   std::vector<CompactedStore> stores;
   for (const StoreStatus& store : cluster.stores) {
     if (store.state == "Tombstone" || (command.store != 0 && store.id != command.store)) continue;

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"e2e/process/cluster"
 )
 
 // asked runs tikv-ctl and returns both outputs together with the exit code.
@@ -141,6 +144,25 @@ func TestCtlOfADownCluster(t *testing.T) {
 	c.Stores[0].Kill()
 	says(4*time.Second, "Connection refused", "--pd", c.PDAddrs(), "--timeout", "2", "raw", "get", "x")
 	says(6*time.Second, "operations failed", "--pd", c.PDAddrs(), "--timeout", "2", "bench", "--seconds", "1")
+	exits := func(want int, args ...string) {
+		t.Helper()
+		if out, code := asked(t, append(args, "--detailed-exit-codes", "--pd", c.PDAddrs(), "--timeout", "2")...); code != want {
+			t.Errorf("%v: want code %d, got %d:\n%s", args, want, code, out)
+		}
+	}
+	exits(4, "raw", "get", "x")
+	exits(5, "raw", "put", "x", "1")
+
+	c = start(t, 3, 1)
+	var leader struct{ Name string }
+	if err := c.Admin("GET", "/pd/api/v1/leader", "", &leader); err != nil {
+		t.Fatal(err)
+	}
+	first := slices.IndexFunc(c.PDs, func(p *cluster.Process) bool { return p.Name == leader.Name })
+	c.PDs[first].Kill()
+	c.PDs[(first+1)%3].Kill()
+	exits(4, "cluster")
+	exits(4, "store", "list")
 }
 
 // TestDriverRidesOut loads the cluster by the C++ driver while regions split, leaders move and stores

@@ -4,6 +4,7 @@
 #include "client/txn/async_txn.h"
 #include "lib/base/status.h"
 #include "lib/config/units.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -17,12 +18,12 @@ class RawKeys final : public KeyStore {
     return client_->Get(key, options_);
   }
   absl::Status Put(std::span<const KeyValue> pairs) override {
-    if (pairs.size() == 1) return client_->Put(pairs[0].first, pairs[0].second, options_);
-    return client_->BatchPut({pairs.begin(), pairs.end()}, options_);
+    return OfWrite(pairs.size() == 1 ? client_->Put(pairs[0].first, pairs[0].second, options_)
+                                     : client_->BatchPut({pairs.begin(), pairs.end()}, options_));
   }
   absl::Status Delete(const std::vector<std::string>& keys) override {
-    return keys.size() == 1 ? client_->Delete(keys[0], options_)
-                            : client_->BatchDelete(keys, options_);
+    return OfWrite(keys.size() == 1 ? client_->Delete(keys[0], options_)
+                                    : client_->BatchDelete(keys, options_));
   }
   absl::StatusOr<SwapResult> Swap(const KeyValue& pair,
                                   const std::optional<std::string>& expected) override {
@@ -32,6 +33,12 @@ class RawKeys final : public KeyStore {
   bool CanExpire(const std::string& key) override { return client_->GetKeyTtl(key, options_).ok(); }
 
  private:
+  // One that got no answer may still take effect.
+  static absl::Status OfWrite(absl::Status status) {
+    if (!absl::IsDeadlineExceeded(status) && !absl::IsUnavailable(status)) return status;
+    return protocol::WithReason(protocol::Reasons::OUTCOME_UNKNOWN, std::move(status));
+  }
+
   absl::StatusOr<Page> ReadPage(const ScanOptions& range, uint32_t limit) override {
     options_.key_only = range.key_only;
     return range.reverse ? client_->ReverseScan(range.start, range.end, limit, options_)

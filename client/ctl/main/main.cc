@@ -87,7 +87,8 @@ void AddCluster(CLI::App& app, Common* common, absl::Status* result) {
     const auto status = FetchClusterStatus(&client, common->Urls());
     if (status.ok()) fmt::print("{}", common->json() ? FormatJson(*status) : FormatTable(*status));
     if (status.ok()) WarnIfIncomplete(*common);
-    *result = status.status();
+    *result =
+        status.ok() ? Annotate(status->stores_listed, "cannot list the stores") : status.status();
   });
 }
 
