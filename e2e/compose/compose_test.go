@@ -1,5 +1,5 @@
-// Package compose tries deploy/compose.yaml as far as it can be tried without Docker and without
-// images from elsewhere: Compose's own loader reads it, and every server of ours, and Prometheus, runs as the file says.
+// Package compose tries deploy/compose.yaml without containers, which ../dockerfile
+// has: Compose's own loader reads it, and every server of ours, and Prometheus, runs as the file says.
 package compose
 
 import (

@@ -1,5 +1,5 @@
-// Package dockerfile builds the Dockerfile with Podman on a bare Debian root.  It needs root and packages.txt,
-// and compiles everything unless -caches is given.
+// Package dockerfile builds the Dockerfile with Podman on a bare Debian root, and runs Compose.  It needs root and
+// packages.txt.  The build compiles everything unless -caches is given.
 package dockerfile
 
 import (
@@ -74,10 +74,13 @@ runroot = "%[1]s/run"
 options.overlay.skip_mount_home = "true"
 `, dir)))
 	t.Setenv("CONTAINERS_CONF", writeFile(t, fmt.Sprintf(`[engine]
-tmp_dir = "%s/tmp"
+tmp_dir = "%[1]s/tmp"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "none"
+[network]
+network_backend = "netavark"
+network_config_dir = "%[1]s/networks"
 [containers]
 # Podman's defaults exceed the hard limits of some machines.
 default_ulimits = ["nofile=16384:16384", "nproc=4096:4096"]

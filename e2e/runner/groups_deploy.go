@@ -23,6 +23,11 @@ var deploymentGroups = []Group{{
 		process("packages", "TestPackages"),
 	},
 }, {
+	Name: "compose", About: "the page on Compose, in Podman's containers; needs root, and micromamba for Compose", Minutes: 3, ColdMinutes: 2,
+	Debian: words("deploy/packages.txt e2e/dockerfile/packages.txt curl"), Targets: servers, Prepare: []string{"e2e/setup/prometheus"},
+	Suites: []Suite{{Name: "compose", Packages: "dockerfile", Run: "TestComposePage", Exec: "./isolated",
+		Args: bin + `-compose="$(../setup/conda-program compose docker-compose docker-compose=2)"`}},
+}, {
 	Name: "ansible", About: "the playbooks, on machines made of namespaces; needs root", Minutes: 12, ColdMinutes: 2,
 	Debian: words("deploy/packages.txt curl file iproute2 python3 python3-apt python3-pymysql python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
 	Suites: []Suite{{Name: "ansible", Packages: "ansible", Args: bin, Timeout: 2 * defaultTimeout}},

@@ -87,7 +87,7 @@ func longGroups() []Group {
 	}, {
 		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 45, ColdMinutes: 2,
 		Debian: words("e2e/dockerfile/packages.txt"),
-		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile", Args: "$ARGS"}},
+		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile", Run: "TestDockerfile", Args: "$ARGS"}},
 	}, {
 		Name: "long-mutants", About: "every mutant and probe of the simulator, in up to 1,000 seeds", Minutes: 120, ColdMinutes: 6,
 		Debian: words("python3"), Targets: words("sim-mutants"),
