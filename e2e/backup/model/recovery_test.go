@@ -75,6 +75,10 @@ func (s *sequence) rollBack() bool {
 	}
 	s.putBack(servers(c.Cluster))
 	c.keyspaces = c.copies.keyspaces
+	// A writer begins a new history epoch when it notices, which would also end a chain begun since.
+	if c.log.writer.running() {
+		s.catchUp()
+	}
 	return true
 }
 
