@@ -74,8 +74,7 @@ void CommandTask::Begin() {
   plan_.range || plan_.sweep ? barrier.NoteRead(plan_.read_ts, header_.region)
                              : barrier.NoteRead(plan_.read_ts, header_.region, keys_);
   if (plan_.sweep) return FindKeys();
-  if (plan_.deletes_range && header_.flashback_ts == 0 && storage_->deletions_.has_census())
-    return PrepareDeletion();
+  if (plan_.deletes_range && storage_->deletions_.has_census()) return PrepareDeletion();
   if (MustWaitForTurn()) return WaitForTurn();
   plan_.access == Access::kRead ? AwaitCommits() : LatchKeys();
 }
@@ -83,7 +82,7 @@ void CommandTask::Begin() {
 void CommandTask::PrepareDeletion() {
   on_caller_ = false;
   storage_->deletions_.Prepare(
-      {header_.region, Span(), deps_.clock->Now()},
+      {header_.region, Span(), deps_.clock->Now(), /*fenced=*/header_.flashback_ts != 0},
       [this, self = shared_from_this()](RangeDeletions::Prepared deletion) {
         if (!deletion.ok())
           return Fail(RegionError::ServerIsBusy(std::string(deletion.status().message())));

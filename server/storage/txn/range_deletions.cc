@@ -14,14 +14,16 @@ std::shared_ptr<RangeDeletions::Deletion> RangeDeletions::Register(Deletion dele
 }
 
 void RangeDeletions::Prepare(Deletion deletion, Callback<Prepared> done) {
+  const bool fenced = deletion.fenced;
   auto counted = [deletion = Register(std::move(deletion)),
                   done = std::move(done)](absl::StatusOr<std::set<uint64_t>> unfinished) mutable {
     if (!unfinished.ok()) return std::move(done)(unfinished.status());
     deletion->unfinished = *std::move(unfinished);
     std::move(done)(std::move(deletion));
   };
-  latches_->AfterHolders(
-      [this, counted = std::move(counted)]() mutable { census_(std::move(counted)); });
+  latches_->AfterHolders([this, fenced, counted = std::move(counted)]() mutable {
+    fenced ? counted(std::set<uint64_t>()) : census_(std::move(counted));
+  });
 }
 
 bool RangeDeletions::Excludes(RegionId region, std::span<const TxnKey> keys) {

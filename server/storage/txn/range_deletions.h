@@ -5,6 +5,9 @@
 //   1. new writes to it are refused, and those under way finish;
 //   2. all stores say which transactions have locks;
 //   3. the deletion is refused for now if the range has a record of one of those (delete_range.cc).
+//
+// A restore that clears its fenced range needs only step 1.  Locks are resolved even behind a
+// fence, and a commit record that followed the deletion would have no value.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -33,6 +36,7 @@ class RangeDeletions {
     RegionId region;
     KeySpan span;
     MonotonicTime began;
+    bool fenced = false;
     std::set<uint64_t> unfinished;  // The result of the census.
   };
   using Prepared = absl::StatusOr<std::shared_ptr<const Deletion>>;

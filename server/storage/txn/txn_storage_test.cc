@@ -276,6 +276,24 @@ TEST_F(TxnStorageTest, DeleteRangeKeepsThePrimaryOfAnUnfinishedCommit) {
   EXPECT_FALSE(Call<PrewriteResponse>(Puts(30, {"b"})).has_region_error());
 }
 
+TEST_F(TxnStorageTest, NoCommitFollowsTheClearingOfAFencedRange) {
+  engine_.NextTerm(scheduler_.Now());
+  storage_.deletions().SetCensus([](auto) { FAIL() << "a restore needs no census"; });
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  engine_.hold_writes = true;
+  storage_.Run({.region = region_, .flashback_ts = 1},
+               NewCommand(DeleteRangeRequest(), Callback<DeleteRangeResponse>([](const auto&) {})));
+  scheduler_.RunReady();
+  ResolveLockRequest resolve;
+  resolve.set_start_version(10);
+  resolve.set_commit_version(15);
+  Send<ResolveLockResponse>(resolve);
+  engine_.ApplyHeld();
+  scheduler_.RunReady();
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
+}
+
 TEST_F(TxnStorageTest, DeleteRangeSparesRawKeys) {
   for (const char* key : {"b", "d1", "d2", "f"}) Write(10, key, std::string(300, 'v'));
   engine::WriteBatch raw;
