@@ -90,6 +90,13 @@ class Follower {
     const bool was_opened =
         demotion.phase == DemotionPhase::kOverridden || state().WasDetachedFrom(catalog.cluster_id);
     if (!replaced || was_opened) return absl::OkStatus();
+    // A writer that finished this handover later would overwrite the state of the new standby.
+    ASSIGN_OR_RETURN(const DemotionState latest, Demotion::Read(&cluster_));
+    if (latest.phase == DemotionPhase::kOffered) {
+      absl::Status settled =
+          Demotion(&cluster_, &repository_).Settle("the primary is being reloaded").status();
+      if (!absl::IsAborted(settled)) return settled;  // Unless it was deposed, it keeps its data.
+    }
     cluster_.ReleaseGc(protocol::kLogGcHolder);
     cluster_.ReleaseGc(ChainHolder(repository_));
     return Load(/*clear=*/true);
