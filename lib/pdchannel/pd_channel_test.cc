@@ -46,12 +46,15 @@ class Member {
   Member() : server_(rpc::ServerOptions{.loops = 1}) {
     rpc::Unary<pdpb::GetMembersRequest, pdpb::GetMembersResponse>(
         server_, "/pdpb.PD/GetMembers",
-        [this](const pdpb::GetMembersRequest&, const rpc::CallContext&,
+        [this](const pdpb::GetMembersRequest&, const rpc::CallContext& call,
                rpc::Responder<pdpb::GetMembersResponse> responder) {
           ++probes;
           pdpb::GetMembersResponse reply;
           reply.mutable_header()->set_cluster_id(77);
           std::lock_guard lock(mutex_);
+          last_peer_ = call.peer();
+          if (last_peer_ == ignored_peer_) return unanswered_.push_back(std::move(responder));
+          if (!ignored_peer_.empty()) reconnected.Set(true);
           for (const std::string& url : members_) reply.add_members()->add_client_urls(url);
           if (!leader_.empty()) reply.mutable_leader()->add_client_urls(leader_);
           responder.Reply(reply);
@@ -93,7 +96,12 @@ class Member {
     return leader_ == url;
   }
   void Stop() { server_.Stop(); }
+  void IgnoreTheConnection() {
+    std::lock_guard lock(mutex_);
+    ignored_peer_ = last_peer_;
+  }
 
+  Waiter<bool> reconnected;
   std::string url;
   std::atomic<int> calls{0}, probes{0}, streams{0};  // Of the latter those that it serves.
 
@@ -117,6 +125,8 @@ class Member {
   std::mutex mutex_;
   std::vector<std::string> members_;
   std::string leader_;
+  std::string last_peer_, ignored_peer_;
+  std::vector<rpc::Responder<pdpb::GetMembersResponse>> unanswered_;
   rpc::Server server_;
 };
 
@@ -172,6 +182,14 @@ TEST_F(PdChannelTest, FollowsTheLeader) {
   EXPECT_EQ(GetStore(5)->store().address(), b_.url);
   a_.Stop();  // A member that is gone must not matter.
   EXPECT_EQ(GetStore(5)->store().address(), b_.url);
+}
+
+// Pings are still answered, so keepalive cannot be what notices.
+TEST_F(PdChannelTest, TheHealthCheckReplacesASilentConnection) {
+  Connect({a_.url});
+  ASSERT_TRUE(GetStore(5).ok());
+  a_.IgnoreTheConnection();
+  EXPECT_TRUE(a_.reconnected.Get());
 }
 
 TEST_F(PdChannelTest, ErrorsOfThePlacementDriverAreNotRepeated) {
