@@ -16,7 +16,7 @@ k8s-prerequisites:
 	@e2e/k8s/possible --advise
 	@$(MAKE) --no-print-directory images
 
-k8s: k8s-prerequisites  ## run a local three-node Kubernetes with these images until Ctrl-C; needs root and cgroup v1
+k8s: k8s-prerequisites  ## run a local three-node Kubernetes with these images until Ctrl-C; needs root
 	@$(TOOLS) && go build -C e2e -o ../build/k8s-up ./k8s/up && \
 	  PATH="$(CURDIR)/build/$(BUILD)/bin:$$PATH" exec e2e/k8s/run build/k8s-up -dir "$(CURDIR)/build/k8s" $(ARGS)
 

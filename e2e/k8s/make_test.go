@@ -8,29 +8,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// onCgroupV2 runs a command that must fail, in a mount namespace where /sys/fs/cgroup looks like cgroup v2.
-func onCgroupV2(t *testing.T, command string) (output string, status int) {
+// inContainer runs a command that must fail, in a mount namespace where /sys/fs/cgroup looks like a container's.
+func inContainer(t *testing.T, command string) (output string, status int) {
 	t.Helper()
 	if exec.Command("unshare", "--map-root-user", "--mount", "true").Run() != nil {
 		t.Skip("needs the right to make user namespaces")
 	}
 	cmd := exec.Command("unshare", "--map-root-user", "--mount", "sh", "-ec",
-		"mount -t tmpfs none /sys/fs/cgroup; touch /sys/fs/cgroup/cgroup.controllers; unset MAKEFLAGS MAKELEVEL; "+command)
+		"mount -t tmpfs none /sys/fs/cgroup; touch /sys/fs/cgroup/cgroup.type; unset MAKEFLAGS MAKELEVEL; "+command)
 	cmd.Dir = "../.."
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err, "%s", out)
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-func TestMakeK8sRefusesCgroupV2(t *testing.T) {
-	const reason = "The local Kubernetes cannot run here: it needs cgroup v1, and this machine has cgroup v2.\n"
+func TestMakeK8sRefusesAContainer(t *testing.T) {
+	const reason = "The local Kubernetes cannot run here: it needs the root of the control groups, and sees only a container's part.\n"
 	// A build that started all the same would complain about the preset.
-	out, _ := onCgroupV2(t, "make -j2 k8s BUILD=no-such-preset")
+	out, _ := inContainer(t, "make -j2 k8s BUILD=no-such-preset")
 	require.True(t, strings.HasPrefix(out, reason), out)
 	require.NotContains(t, out, "no-such-preset")
 	require.Contains(t, out, commandsOf(t, "docs/deploy/kubernetes-install.md", "kind")[0])
 
-	out, status := onCgroupV2(t, "e2e/k8s/run /bin/true")
+	out, status := inContainer(t, "e2e/k8s/run /bin/true")
 	require.Equal(t, reason, out)
 	require.Equal(t, 77, status)
 }

@@ -85,6 +85,14 @@ func longGroups() []Group {
 			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
 		},
 	}, {
+		Name: "cgroup-v2", About: "a store's limits, and the README's Kubernetes steps, under Debian's kernel in QEMU", Minutes: 16, ColdMinutes: 7,
+		Debian: words("curl e2e/k8s/packages.txt e2e/vm/packages.txt"), GoPrograms: words("k8s/up"),
+		Prepare: []string{`make -s images BUILD="${BUILD:-release}" && e2e/k8s/components/build && e2e/k8s/components/tool docker-registry`},
+		Suites: []Suite{
+			{Name: "kubernetes", Command: `vm/run vm/kubernetes "$GO_BIN/up"`, Load: Core},
+			{Name: "store", Command: `vm/run vm/store-limits "$BIN"`, Load: Core},
+		},
+	}, {
 		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 45, ColdMinutes: 2,
 		Debian: words("e2e/dockerfile/packages.txt"),
 		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile", Run: "TestDockerfile", Args: "$ARGS"}},

@@ -18,8 +18,8 @@ var controllers = []string{"cpu", "cpuacct", "cpuset", "memory", "devices", "fre
 // ownCgroup is a path for this program's cluster below the control group that the program runs in, so
 // that what limits, weighs or stops the one does so to the other.
 func ownCgroup() (string, error) {
-	if _, err := os.Stat(cgroups + "/cgroup.controllers"); err == nil {
-		return "", errors.New("this machine has control groups of version 2 alone; the test bed knows version 1")
+	if hasCgroupV2() { // A group that has processes cannot pass controllers on.
+		return fmt.Sprintf("/k8s-%d", os.Getpid()), nil
 	}
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -37,6 +37,9 @@ func ownCgroup() (string, error) {
 
 // makeCgroups makes the group in every hierarchy.
 func makeCgroups(path string) error {
+	if hasCgroupV2() {
+		return makeCgroupV2(path)
+	}
 	for _, controller := range controllers {
 		if err := os.MkdirAll(filepath.Join(cgroups, controller, path), 0o755); err != nil {
 			return err
@@ -68,12 +71,11 @@ func removeCgroups(path string) error {
 	if path == "" {
 		return nil
 	}
-	hierarchies, err := os.ReadDir(cgroups) // All: runc also makes groups where there is no controller.
-	if err != nil {
-		return err
+	tops := []string{cgroups + path}
+	if !hasCgroupV2() { // All: runc also makes groups where there is no controller.
+		tops, _ = filepath.Glob(cgroups + "/*" + path)
 	}
-	for _, hierarchy := range hierarchies {
-		top := filepath.Join(cgroups, hierarchy.Name(), path)
+	for _, top := range tops {
 		var err error
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 			if err = removeGroup(top); err == nil {

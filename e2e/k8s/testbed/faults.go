@@ -28,11 +28,14 @@ func (n *Node) Unplug() error { return ip("link set " + n.cable() + " down") }
 func (n *Node) Plug() error { return ip("link set " + n.cable() + " up") }
 
 // Freeze stops everything on the node where it is; Thaw lets it go on.
-func (n *Node) Freeze() error { return n.freezer("FROZEN") }
+func (n *Node) Freeze() error { return n.freezer("FROZEN", "1") }
 
 // Thaw is the end of a Freeze.
-func (n *Node) Thaw() error { return n.freezer("THAWED") }
+func (n *Node) Thaw() error { return n.freezer("THAWED", "0") }
 
-func (n *Node) freezer(state string) error {
+func (n *Node) freezer(state, stateV2 string) error {
+	if hasCgroupV2() {
+		return os.WriteFile(filepath.Join(cgroups, n.Cgroup, "cgroup.freeze"), []byte(stateV2), 0o644)
+	}
 	return os.WriteFile(filepath.Join(cgroups, "freezer", n.Cgroup, "freezer.state"), []byte(state), 0o644)
 }

@@ -3,7 +3,7 @@ set -euo pipefail
 dir={{.Dir}}
 programs={{.Cluster.Opts.Programs}}
 
-echo 0 >/sys/fs/cgroup/freezer{{.Cgroup}}/cgroup.procs  # So that the whole node can be frozen.
+echo 0 >{{.DaemonCgroup}}/cgroup.procs  # So that the whole node can be frozen.
 hostname {{.Name}}
 
 # Folders that the programs insist on, without making them on the machine itself.
