@@ -10,7 +10,7 @@ PROGRAMS = tikv-server pd-server tikv-ctl
 export BUILD JOBS
 # What ships or is measured is fully optimised, unless BUILD is given.
 ifeq ($(origin BUILD),file)
-bench images package push: BUILD = optimized
+bench images package push release: BUILD = optimized
 endif
 
 # $(call compile,PRESET,TARGETS)
@@ -159,8 +159,11 @@ install: programs operator install-client  ## the programs, the C library and th
 package:  ## a .deb and a tarball of the programs and libraries, in build/optimized/packages
 	@$(MAKE) --no-print-directory programs operator BUILD=$(BUILD)
 	@$(call compile,$(if $(filter optimized,$(BUILD)),client,$(BUILD)),libtikv)
-	@$(INSTALL) file
+	@$(INSTALL) file deploy/packages.txt
 	@cd build/$(BUILD) && cpack
+
+release:  ## build once, test those files, and pack them into build/dist; needs root, Helm and micromamba
+	@deploy/release core faults backup upgrade
 
 clean:  ## remove build output
 	@rm -rf build

@@ -2,7 +2,7 @@
 """Runs the usual linters on the Go, Python, JavaScript and shell files that exempt.txt does not list.
 
 Go: gofmt, go vet, staticcheck.  Python: ruff, and mypy outside tests.  Cython: cython-lint.  Shell: shellcheck.
-JavaScript: ESLint, and TypeScript on the JSDoc annotations.
+JavaScript: ESLint, and TypeScript on the JSDoc annotations.  GitHub workflows: actionlint.
 The linters are installed into the user's cache the first time.
 """
 
@@ -16,7 +16,8 @@ from pathlib import Path
 
 from lint_common import CACHE, ROOT, python_tools, tracked_files
 
-STATICCHECK = "v0.7.0"
+STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.7.0"
+ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.7"
 PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2", "pytest==8.4.2", "cython-lint==0.16.7", "cython==3.1.4"]
 JAVASCRIPT_TOOLS = ROOT / "e2e/tidy/javascript"
 LANGUAGES = {".go": "go", ".py": "python", ".pyi": "python", ".pyx": "cython", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
@@ -36,13 +37,13 @@ def succeeds(*command: str | Path) -> bool:
     return subprocess.run(command, cwd=ROOT, check=False).returncode == 0
 
 
-def staticcheck() -> Path:
-    folder = CACHE / f"staticcheck-{STATICCHECK}"
-    if not (folder / "staticcheck").exists():
-        print("installing staticcheck ...", flush=True)
-        package = f"honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}"
+def go_tool(package: str) -> Path:
+    name, version = package.rsplit("/", 1)[1].split("@")
+    folder = CACHE / f"{name}-{version}"
+    if not (folder / name).exists():
+        print(f"installing {name} ...", flush=True)
         subprocess.run(["go", "install", package], env={**os.environ, "GOBIN": str(folder)}, check=True)
-    return folder / "staticcheck"
+    return folder / name
 
 
 def javascript_tools() -> Path:
@@ -77,7 +78,7 @@ def lint_go(files: list[Path], exempt: set[Path]) -> bool:
     for module, names in packages.items():
         tags_file = ROOT / module / "build-tags"
         tags = ["-tags", ",".join(tags_file.read_text().split())] if tags_file.exists() else []
-        for linter in (["go", "vet"], [str(staticcheck())]):
+        for linter in (["go", "vet"], [str(go_tool(STATICCHECK))]):
             findings += go_findings([*linter, *tags, *sorted(names)], module, exempt)
     for finding in findings:
         print(finding)
@@ -113,6 +114,7 @@ def main() -> int:
         succeeds(python_tools(PYTHON_TOOLS) / "cython-lint", "--no-pycodestyle", *files["cython"]),
         not files["javascript"] or lint_javascript(files["javascript"]),
         not files["go"] or lint_go(files["go"], exempt),
+        succeeds(go_tool(ACTIONLINT), *ROOT.glob(".github/workflows/*.yml")),
     ]
     return 0 if all(results) else 1
 

@@ -1,0 +1,17 @@
+name: Set up
+description: Installs what make does not install by itself, and restores the build caches.
+runs:
+  using: composite
+  steps:
+    - uses: mamba-org/setup-micromamba@v2
+      with: {init-shell: none}
+    - uses: actions/cache@v4
+      with:
+        path: |
+          ~/.cache/ccache
+          ~/.cache/tikv-cpp
+        key: ${{ github.workflow }}-${{ github.run_id }}
+        restore-keys: ${{ github.workflow }}-
+    # The runner's user owns the checkout, and the container runs as root.
+    - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      shell: bash
