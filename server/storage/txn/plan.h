@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/kvrpcpb.pb.h"
+#include "proto/kvrpcpb_txn.pb.h"
 #include "protocol/fence.h"
 #include "server/storage/mvcc/known_transactions.h"
 #include "server/storage/mvcc/mvcc_writer.h"
