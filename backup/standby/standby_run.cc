@@ -94,7 +94,7 @@ absl::Status StandbyRun::Advance(uint64_t last_generation) {
         break;
       case kDiverged:
         return OutOfRange(
-            "cluster {} was promoted with the commits up to {}, and this standby has later ones",
+            "cluster {} was promoted with the commits up to {}, and this standby may have others",
             promotion().successor, TimeText(step.ts));
       case kEnded:
         return OutOfRange("the log has ended, because cluster {} was promoted",

@@ -21,6 +21,8 @@ StandbyStep NextStandbyStep(const RestoreState& state, uint64_t self, const Succ
   if (standby.pending_ts > end && !promotion.clean()) return {kDiverged, end};
   if (std::max(standby.position, standby.pending_ts) > end) return {kRewind, end};
   if (promotion.successor == self && &promotion == &succession.promotions.back()) return {kWait};
+  if (!promotion.clean() && promotion.continues() && !state.inexact.empty())
+    return {kDiverged, end};
   return {promotion.continues() ? kNextGeneration : kEnded, end};
 }
 

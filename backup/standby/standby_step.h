@@ -14,8 +14,10 @@ struct StandbyStep {
     kCrossGap,        // The log goes on, but not from the position.
     kRewind,          // To `ts`, where its generation has ended.  It has no commits beyond that.
     kNextGeneration,  // It has all of its own.
-    kDiverged,        // It may have commits after `ts`, which the new primary lacks.
-    kEnded,           // The new primary's log is elsewhere.
+    // It may have commits after `ts`, which the new primary lacks, or other remains of a range that
+    // was being deleted then.
+    kDiverged,
+    kEnded,  // The new primary's log is elsewhere.
   };
 
   bool operator==(const StandbyStep&) const = default;

@@ -42,6 +42,13 @@ TEST_F(StandbyStepTest, StopsWhereAnotherWasPromoted) {
   EXPECT_EQ(At(20, 30), (StandbyStep{kDiverged, 25}));
 }
 
+TEST_F(StandbyStepTest, AFailoverDuringARangeDeletionMayLeaveOtherRemains) {
+  RestoreState state{.phase = RestorePhase::kFollowing, .standby = StandbyState{25, 25}};
+  state.inexact.Add({"a", "b"});
+  succession_.promotions = {{kOther, 25, "epoch"}};
+  EXPECT_EQ(NextStandbyStep(state, kSelf, succession_, log_).kind, kDiverged);
+}
+
 TEST_F(StandbyStepTest, AfterAHandshakeThereAreNoLaterCommits) {
   succession_.promotions = {{kOther, 25, "epoch", "attempt"}};
   EXPECT_EQ(At(30, 30), (StandbyStep{kRewind, 25}));
