@@ -127,7 +127,7 @@ absl::Status StandbyRun::CrossGap() {
 }
 
 absl::StatusOr<bool> StandbyRun::ApplyIncrements(uint64_t ts) {
-  ASSIGN_OR_RETURN(const Catalog catalog, catalog_.Load(state().source));
+  ASSIGN_OR_RETURN(Catalog catalog, catalog_.Load(state().source));
   const uint64_t before = standby().position;
   while (standby().position < ts) {
     const Manifest* next = catalog.IncrementFrom(standby().position, state().generation);
@@ -135,6 +135,16 @@ absl::StatusOr<bool> StandbyRun::ApplyIncrements(uint64_t ts) {
     if (next == nullptr ||
         (!epoch.empty() && next->Epoch().id != protocol::HistoryEpoch::Decode(epoch, 0).id))
       break;
+    // A manifest that arrives late can outlive the pruning of its files.  Another increment may
+    // have the same commits.
+    absl::Status present = repository_.ReadDetails(*next).status();
+    if (present.ok()) present = repository_.CheckPresent(*next);
+    if (absl::IsDataLoss(present)) {
+      progress_.Note(fmt::format("passing over backup {}: {}", next->name, Message(present)));
+      catalog.marked.push_back(next->Id());
+      continue;
+    }
+    RETURN_IF_ERROR(present);
     progress_.Note(fmt::format("the log lacks the commits after {}; taking them from backup {}",
                                TimeText(standby().position), next->name));
     RETURN_IF_ERROR(applier_.ApplyIncrement(*next));
