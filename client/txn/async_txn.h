@@ -31,7 +31,7 @@ struct CommitResult {
 // One call at a time, except that Get, BatchGet and Scan may overlap each other.  Only Interrupt,
 // Abandon, StopHeartbeats and the accessors may be called at any moment.  After Commit, Rollback or
 // Abandon every call fails with FailedPrecondition.  After any other failed call the transaction
-// can go on, except that a failed Flush leaves only Rollback.
+// can go on, except that a failed Flush, or too much for CacheLockedValues, leaves only Rollback.
 //
 // From its first lock until it ends, a transaction sends heartbeats that extend the TTL of its
 // primary lock.  Dropping the last reference sends nothing and ends the heartbeats once the call
