@@ -48,6 +48,17 @@ func (s *site) rawBoundaries() (keys []string) {
 	return keys
 }
 
+func (s *site) hasBoundaryWithin(start, end string) bool {
+	regions, err := s.Regions()
+	must(s.t, err)
+	for _, region := range regions {
+		if key, _ := hex.DecodeString(region.StartKey); start <= string(key) && string(key) < end {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *site) awaitRepair() {
 	s.t.Helper()
 	s.await("the repair of all boundaries", func() bool { return len(s.rawBoundaries()) == 0 })
@@ -141,21 +152,22 @@ func TestKindsFirstTransactionOfARawCluster(t *testing.T) {
 	s.awaitRepair()
 
 	// Size, load, clients, operators and rules all ask for raw boundaries again.
-	before, err := s.Regions()
-	must(t, err)
 	for i := range 8 {
 		raw = append(raw, s.rawTable(fmt.Sprintf("more%d", i), 100))
 	}
 	s.storeCalls().splitRaw("by-client")
 	must(t, s.Admin("POST", "/pd/api/v1/regions/split", fmt.Sprintf(`{"split_keys": ["%x"]}`, "by-pd"), nil))
+	require.True(t, s.hasBoundaryWithin("by-p", "by-q"), "PD has answered before the split")
 	must(t, s.Admin("POST", "/pd/api/v1/config", `{"pd-server.key-type": "raw"}`, nil))
 	must(t, s.Admin("POST", "/pd/api/v1/config/rule",
 		fmt.Sprintf(`{"group_id": "g", "id": "r", "role": "voter", "count": 3, "override": true, "start_key": "%x", "end_key": "%x"}`, "x", "y"), nil))
 	s.ctl("access", "grant", "cache", "--raw-prefix", "cache/")
 	s.await("the splits", func() bool {
 		require.Empty(t, s.rawBoundaries())
-		now, err := s.Regions()
-		return err == nil && len(now) >= len(before)+8
+		// A boundary is rounded to a key just below the one that was asked for.
+		return s.hasBoundaryWithin("by-c", "by-d") && s.hasBoundaryWithin("more", "morf") &&
+			s.hasBoundaryWithin("cache.", "cache/") && s.hasBoundaryWithin("cache/z", "cache0") &&
+			s.hasBoundaryWithin("w", "x") && s.hasBoundaryWithin("x", "y")
 	})
 	s.holds(table, client)
 	for _, table := range raw {

@@ -196,7 +196,8 @@ http::Response PdWorld::Http(http::Request request) {
     process_->router.Route(std::move(request),
                            http::Responder([sink](http::Response r) { *sink = std::move(r); }));
   });
-  process_->scheduler.RunUntil([&] { return sink->status != 0; }, kPatience);
+  constexpr seconds kLongestSplit{120};
+  process_->scheduler.RunUntil([&] { return sink->status != 0; }, kLongestSplit + kPatience);
   return *sink;
 }
 

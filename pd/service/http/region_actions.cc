@@ -2,7 +2,6 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/core/json.h"
-#include "pd/schedule/builder.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -108,30 +107,47 @@ void Scatter(Api& api, const CallPtr& call, Json& body) {
                                });
 }
 
-// Orders splits; the stores carry them out, which the region lists show.
+// A request may have more keys than a job takes, so it is done in batches.
+struct SplitRequest {
+  std::vector<std::string> pending;  // Sorted.
+  uint64_t retry_limit;
+  size_t total = pending.size();
+  uint64_t percentage_sum = 0;  // Over the keys of the batches so far.
+  std::vector<uint64_t> regions = {};
+};
+
+// Batches go from right to left, because a split leaves a region's id with its last part.
+void SplitNextBatch(RegionJobs* jobs, const CallPtr& call, SplitRequest request) {
+  const size_t size = std::min(request.pending.size(), RegionJobs::kMaxSplitKeys);
+  std::vector<std::string> batch(request.pending.rbegin(),
+                                 request.pending.rbegin() + static_cast<ptrdiff_t>(size));
+  request.pending.resize(request.pending.size() - size);
+  const uint64_t retry_limit = request.retry_limit;
+  jobs->Split(std::move(batch), retry_limit,
+              [=, request = std::move(request)](absl::StatusOr<SplitResult> split) mutable {
+                if (!split.ok()) return call->Error(split.status());
+                request.percentage_sum += split->percentage * size;
+                request.regions.insert(request.regions.begin(), split->regions.begin(),
+                                       split->regions.end());
+                if (split->percentage == 100 && !request.pending.empty())
+                  return SplitNextBatch(jobs, call, std::move(request));
+                call->Reply({{"processed-percentage", request.percentage_sum / request.total},
+                             {"regions-id", request.regions}});
+              });
+}
+
 void Split(Api& api, const CallPtr& call, Json& body) {
   const bool given = body.is_object() && body.contains("split_keys") &&
                      body["split_keys"].is_array() && !body["split_keys"].empty();
   if (!given) return call->Message("split_keys should be provided.", 400);
-  std::map<uint64_t, std::vector<std::string>> by_region;
+  std::set<std::string> keys;
   for (const Json& text : body["split_keys"]) {
     auto key = text.is_string() ? Unhex(text.get<std::string>()) : std::nullopt;
     if (!key) return call->Message("split_keys should be hex strings", 400);
-    RegionPtr r = api.cluster().Read([&](const ClusterState& s) { return s.regions.ByKey(*key); });
-    if (r != nullptr && r->start() != *key) by_region[r->meta.id()].push_back(*key);
+    keys.insert(*std::move(key));
   }
-  size_t ordered = 0;
-  for (auto& [id, keys] : by_region) {
-    absl::Status s = api.cluster().operators().Add(
-        [&, id = id, &keys = keys](const ClusterView& view) -> absl::StatusOr<Operator> {
-          RegionPtr r = view.regions.ById(RegionId(id));
-          if (r == nullptr) return NotFound("region {} not found", id);
-          return SplitAt(view, *r, pdpb::USEKEY, keys, "admin-split-region", kOpAdmin);
-        });
-    ordered += s.ok() ? keys.size() : 0;
-  }
-  call->Reply({{"processed-percentage", 100 * ordered / body["split_keys"].size()},
-               {"regions-id", Json::array()}});
+  SplitNextBatch(&api.cluster().jobs(), call,
+                 {{keys.begin(), keys.end()}, JsonMember(body, "retry_limit", uint64_t{0})});
 }
 
 void DropRegion(Api& api, const CallPtr& call, uint64_t id) {
