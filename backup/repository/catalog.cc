@@ -130,6 +130,21 @@ absl::StatusOr<RestoreSource> Catalog::ChooseSource(const std::string& name,
   return logged.ok() ? logged : source;
 }
 
+absl::StatusOr<RestoreSource> Catalog::ChooseIntact(
+    uint64_t ts, const std::string& only, absl::FunctionRef<absl::Status(const Manifest&)> check) {
+  ASSIGN_OR_RETURN(const RestoreSource source, ChooseSource("", ts, only));
+  for (const Manifest* backup : source.point.chain) {
+    const absl::Status checked = check(*backup);
+    if (!absl::IsDataLoss(checked) || IsMarked(*backup)) continue;
+    marked.push_back(backup->Id());
+    absl::StatusOr<RestoreSource> other = ChooseIntact(ts, only, check);
+    const bool equivalent =
+        other.ok() && other->has_txn == source.has_txn && other->raw == source.raw;
+    return equivalent ? other : checked;
+  }
+  return source;
+}
+
 absl::StatusOr<RestoreSource> Catalog::ChooseWithLog(uint64_t ts, const std::string& only) const {
   const auto bases = Bases(/*with_marked=*/false);
   const Manifest* last = nullptr;

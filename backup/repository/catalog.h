@@ -70,6 +70,10 @@ struct Catalog {
   // what they lack.  `only`: a part, or "".
   absl::StatusOr<RestoreSource> ChooseSource(const std::string& name, std::optional<uint64_t> ts,
                                              const std::string& only) const;
+  // Like ChooseSource by time, but passes over backups for which `check` returns DataLoss, and adds
+  // them to `marked`.  If no others have that time, it returns the first loss.
+  absl::StatusOr<RestoreSource> ChooseIntact(
+      uint64_t ts, const std::string& only, absl::FunctionRef<absl::Status(const Manifest&)> check);
   // The last backup before `ts` from which the log leads there.  DataLoss if there is none.
   absl::StatusOr<RestoreSource> ChooseWithLog(uint64_t ts, const std::string& only) const;
   // The first sound increment of this generation with all versions from `ts` to its own; may be

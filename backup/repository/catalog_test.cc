@@ -54,6 +54,18 @@ TEST_F(CatalogTest, ATimeIsRestoredExactlyOrRefused) {
   EXPECT_EQ(At(21), "refused");
 }
 
+TEST_F(CatalogTest, ABackupWithoutFilesIsPassedOver) {
+  Add("late", 25, "a1");
+  const auto choose = [this](const std::string& lost) {
+    return catalog_.ChooseIntact(Second(22), "", [&](const Manifest& backup) {
+      return backup.name == lost ? absl::DataLossError(lost) : absl::OkStatus();
+    });
+  };
+  EXPECT_EQ(Names(choose("").value().point.chain), "a a1 late ");
+  EXPECT_EQ(Names(choose("late").value().point.chain), "a a1 a2 ");
+  EXPECT_EQ(choose("a1").status(), absl::DataLossError("a1"));
+}
+
 TEST_F(CatalogTest, WholeChainsExpireButNeverTheLastGoodOne) {
   EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(1)}), "a2 a1 a ");
   EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(35)}), "");

@@ -257,7 +257,7 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
       catalog.DropAfter(state.backup_ts != 0 ? state.backup_ts : state.ts, state.ts);
     catalog.log = LogIndex(catalog.log.pieces(), state.log_ts);
   }
-  ASSIGN_OR_RETURN(options.source, SourceOf(catalog, command));
+  ASSIGN_OR_RETURN(options.source, work.SourceToRestore(&catalog, command));
   if (options.source.generation < catalog.succession.promotions.size() && command.name.empty() &&
       command.time.empty())
     work.progress.Warn(fmt::format(

@@ -65,6 +65,15 @@ absl::StatusOr<std::unique_ptr<ClusterLink>> ConnectTo(const Common& common,
   return ClusterLink::Connect(NewRemoteCluster(common), patience);
 }
 
+absl::StatusOr<RestoreSource> Workspace::SourceToRestore(Catalog* catalog,
+                                                         const BackupCommand& command) {
+  if (command.time.empty()) return SourceOf(*catalog, command);
+  ASSIGN_OR_RETURN(const uint64_t ts, ParseTime(command.time));
+  return catalog->ChooseIntact(ts, command.only, [this](const Manifest& backup) {
+    return repository->ReadDetails(backup).status();
+  });
+}
+
 absl::Status Workspace::Open(const BackupCommand& command, const std::string& folder) {
   ASSIGN_OR_RETURN(const Duration patience, DurationOption("--retry-for", command.retry_for));
   // A detached promotion is for a lost bucket too.

@@ -28,6 +28,9 @@ struct Workspace {
   absl::StatusOr<Catalog> OneCatalog(const BackupCommand& command) {
     return ChooseCatalog(&*repository, {command.cluster_id, command.name, !command.time.empty()});
   }
+  // As SourceOf, but a time is taken from other backups if one has lost its files.  A manifest that
+  // arrives late can outlive the pruning of its backup.
+  absl::StatusOr<RestoreSource> SourceToRestore(Catalog* catalog, const BackupCommand& command);
   // What to print for `-o json`, with the warnings so far.
   std::string JsonOutput(nlohmann::json result);
 
