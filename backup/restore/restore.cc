@@ -288,7 +288,7 @@ class RestoreRun {
     RETURN_IF_ERROR(RaiseSafePoints(&cluster_, plan.history_start_ts));
     RestoreState& state = claim_.state();
     state.warnings = progress_.Warnings();
-    state.inexact = InexactAtEnd(notes_);
+    state.inexact = Coarsened(plan.inexact);
     StandbyState& standby = claim_.standby();
     standby.position = standby.pending_ts = options_.source.TxnTime();
     standby.source_epoch = SourceEpoch().Encode();

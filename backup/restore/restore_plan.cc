@@ -119,11 +119,14 @@ RangeSet InexactAtEnd(const LogPiece& log) {
     exact = exact.Without(note.details.DeletedAfter(log.to_ts));
     if (note.copy.ts >= log.to_ts) exact = exact.Without(note.details.incomplete);
   }
-  constexpr size_t kMaxRanges = 16;  // A standby keeps them in PD.
-  RangeSet inexact = RangeSet::All().Without(exact);
-  if (inexact.ranges().size() > kMaxRanges)
-    inexact.Add({inexact.ranges().begin()->first, inexact.ranges().rbegin()->second});
-  return inexact;
+  return Coarsened(RangeSet::All().Without(exact));
+}
+
+RangeSet Coarsened(RangeSet set) {
+  constexpr size_t kMaxRanges = 16;
+  if (set.ranges().size() > kMaxRanges)
+    set.Add({set.ranges().begin()->first, set.ranges().rbegin()->second});
+  return set;
 }
 
 }  // namespace tikv::client

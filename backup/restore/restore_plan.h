@@ -59,5 +59,7 @@ struct RestorePlan {
 
 // RestorePlan::inexact at the end of these notes.
 RangeSet InexactAtEnd(const LogPiece& log);
+// Covers `set` with so few ranges that a standby can keep them in PD.
+RangeSet Coarsened(RangeSet set);
 
 }  // namespace tikv::client

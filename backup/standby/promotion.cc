@@ -337,6 +337,7 @@ class Promoter {
     RETURN_IF_ERROR(LoadUnloggedData(promotion, detached));
     progress_.Warn(standby().pending_deletions);
     WarnOfInexact(state().inexact, &progress_);
+    if (!detached && !promotion.clean()) RETURN_IF_ERROR(RecordInexactRanges(promotion.ts + 1));
 
     // The old primary's writer may be away for a while before it follows.
     if (promotion.clean())
@@ -351,6 +352,15 @@ class Promoter {
     RETURN_IF_ERROR(run_.claim().Finish(promotion.epoch));
     if (reaches_bucket_) catalog_.Unpin(state().source, cluster_.id()).IgnoreError();
     return absl::OkStatus();
+  }
+
+  // A restore may find other remains of a range that was being deleted than this cluster has.  A
+  // record of a change makes its first piece and its first increment copy the range.
+  absl::Status RecordInexactRanges(uint64_t ts) {
+    std::vector<protocol::RangeChange> changes;
+    for (const auto& [start, end] : state().inexact.ranges())
+      changes.push_back({start, end, /*deletion=*/true, ts, ts});
+    return InheritChanges(&cluster_, changes, ts);
   }
 
   // Newest first.  After a handshake, that is the one with the primary's final state.

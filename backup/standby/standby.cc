@@ -108,7 +108,7 @@ class Follower {
           "the standby cannot go on: {}. Add --reload to delete its data and load it anew, or "
           "promote it with --detach",
           Message(why));
-    progress_.Warn(fmt::format("loading the standby anew: {}", Message(why)));
+    progress_.Note(fmt::format("loading the standby anew: {}", Message(why)));
     return Load(/*clear=*/true);
   }
 
@@ -141,7 +141,8 @@ class Follower {
       Pin(catalog.cluster_id, options.source.point.ts, /*loading=*/true);
       return Restore(&cluster_, &repository_, &run_.claim(), options, &progress_).status();
     }();
-    if (!state().standby)
+    // A pin before all backups must not stay if there was none to choose.
+    if (!state().standby || (!resumes && options.source.point.chain.empty()))
       repository_.catalog().Unpin(catalog.cluster_id, cluster_.id()).IgnoreError();
     return loaded.ok() ? BeginToFollow() : loaded;
   }

@@ -153,7 +153,7 @@ absl::Status StandbyApplier::Announce(uint64_t ts) {
 absl::Status StandbyApplier::MoveTo(uint64_t ts, const RestorePlan& plan) {
   CHECK_GT(ts, standby().position);
   standby().position = ts;
-  claim_.state().inexact = plan.inexact;
+  claim_.state().inexact = Coarsened(plan.inexact);
   return claim_.Save();
 }
 
