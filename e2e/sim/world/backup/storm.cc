@@ -1,0 +1,185 @@
+#include "e2e/sim/world/backup/storm.h"
+
+namespace tikv::sim {
+namespace {
+
+class DrillStorm {
+  using Mode = client::PromotionMode;
+  using Seconds = std::chrono::seconds;
+
+ public:
+  DrillStorm(DrillWorld* world, Deployment* deployment)
+      : world_(*world), deployment_(*deployment) {}
+
+  void Run() {
+    const MonotonicTime end = world_.scheduler.Now() + world_.plan.options.storm;
+    const Duration pace = Seconds(random_.Between(2, 12));
+    std::vector<uint64_t> kinds(random_.Between(3, 12));
+    for (uint64_t& kind : kinds) kind = random_.Uniform(kMishaps);
+    std::vector<std::unique_ptr<Thread>> mishaps;
+    for (; world_.scheduler.Now() < end; Sleep(world_.UpTo(pace))) {
+      // Some come close together, so that they meet in the middle of a step.
+      do {
+        mishaps.push_back(world_.fibers.Start(
+            "mishap", [this, kind = kinds[random_.Uniform(kinds.size())]] { Mishap(kind); }));
+        Sleep(world_.UpTo(Seconds(2)));
+      } while (random_.OneIn(2));
+    }
+    mishaps.clear();
+  }
+
+ private:
+  static constexpr uint64_t kMishaps = 14;
+
+  void Mishap(uint64_t kind) {
+    Site& site = *std::next(sites_.begin(), static_cast<ptrdiff_t>(random_.Uniform(sites_.size())));
+    switch (kind) {
+      case 0:
+      case 1:
+        return Disturb(*deployment_.running()[random_.Uniform(deployment_.running().size())]);
+      case 2:
+        return CutPower(site, random_.Uniform(site.servers()));
+      case 3:
+        return SpoilBucket();
+      case 4:
+        return Attend(
+            deployment_.BackUp(deployment_.Primary(), client::BackupOptions::Kind::kIncremental));
+      case 5:
+        return Attend(
+            deployment_.BackUp(deployment_.Primary(), client::BackupOptions::Kind::kNewChain));
+      case 6:
+        return StopLog();
+      case 7:
+        return RunSecondCopy(site);
+      case 8:
+        return Attend(deployment_.Promote(deployment_.AnyStandby(), Mode::kSwitchover));
+      case 9:
+        return Attend(deployment_.Promote(deployment_.AnyStandby(),
+                                          random_.OneIn(3) ? Mode::kAcceptLoss : Mode::kAuto));
+      case 10:
+        return LosePrimary();
+      case 11:
+        return InterruptSwitchover();
+      case 12:
+        return PromoteAll();
+      default:
+        return Split(site);
+    }
+  }
+
+  void Disturb(Program& program) {
+    if (random_.OneIn(2) || !program.running()) return program.Kill();
+    world_.Note(program.machine().name() + " pauses");
+    program.machine().Pause();
+    Sleep(world_.UpTo(Seconds(random_.OneIn(2) ? 5 : 40)));
+    world_.Note(program.machine().name() + " goes on");
+    program.machine().Resume();
+  }
+
+  // Waits for a command, which may be disturbed.
+  void Attend(Program& program) {
+    Sleep(world_.UpTo(Seconds(random_.Between(1, 4))));
+    if (random_.OneIn(4)) Disturb(program);
+    program.Wait().IgnoreError();
+  }
+
+  void CutPower(Site& site, size_t server) {
+    world_.Note(fmt::format("server {} of {} loses power", server, site.name()));
+    site.CutPower(server);
+    Sleep(world_.UpTo(Seconds(10)));
+    site.StartStopped();
+  }
+
+  void SpoilBucket() {
+    const Bucket::Quality quality{
+        world_.UpTo(std::chrono::milliseconds(random_.OneIn(2) ? 20 : 1'000)),
+        random_.OneIn(5) ? 1 : random_.Fraction() / 8};
+    world_.Note(fmt::format("the bucket fails {:.2} of all requests", quality.failures));
+    world_.bucket.set_quality(quality);
+    Sleep(world_.UpTo(Seconds(15)));
+    world_.bucket.set_quality({});
+  }
+
+  void StopLog() {
+    deployment_.set_log_stopped_at(&deployment_.Primary());
+    deployment_
+        .Launch(
+            deployment_.Primary(), "backup follow --stop",
+            [](Program& p) {
+              return p.cluster()->rest().Call("DELETE", "/pd/api/v1/backup/log", nullptr).status();
+            })
+        .Wait()
+        .IgnoreError();
+    Sleep(world_.UpTo(Seconds(20)));
+    deployment_.set_log_stopped_at(nullptr);
+  }
+
+  void RunSecondCopy(Site& site) {
+    for (Program* first : deployment_.Named(site, "follow"))
+      world_.fibers.Post([storm = *this, first]() mutable { storm.Disturb(*first); });
+    Program& copy =
+        deployment_.HasBeenPrimary(site) ? deployment_.Replicate(site) : deployment_.Follow(site);
+    Sleep(Seconds(40));
+    copy.Kill();
+  }
+
+  void LosePrimary() {
+    Site& site = deployment_.Primary();
+    world_.Note(site.name() + " loses power");
+    site.CutPower();
+    Sleep(world_.UpTo(Seconds(5)));
+    Attend(deployment_.Promote(deployment_.AnyStandby(), Mode::kAuto));
+    Sleep(world_.UpTo(Seconds(10)));
+    site.StartStopped();
+  }
+
+  void InterruptSwitchover() {
+    Site& site = deployment_.Primary();
+    Program& promotion = deployment_.Promote(deployment_.AnyStandby(), Mode::kSwitchover);
+    Sleep(world_.UpTo(Seconds(3)));
+    for (Program* writer : deployment_.Named(site, "backup follow")) Disturb(*writer);
+    promotion.Wait().IgnoreError();
+  }
+
+  void PromoteAll() {
+    const Mode mode = random_.OneIn(2) ? Mode::kAcceptLoss : Mode::kAuto;
+    std::vector<Program*> all;
+    for (Site& site : sites_)
+      all.push_back(&deployment_.Promote(
+          deployment_.applications().IsPrimary(site) ? deployment_.AnyStandby() : site, mode));
+    for (Program* program : all) program->Wait().IgnoreError();
+  }
+
+  void Split(Site& site) {
+    deployment_
+        .Launch(site, "split",
+                [this](Program& p) {
+                  pdpb::SplitRegionsRequest request;
+                  request.add_split_keys(
+                      p.cluster()
+                          ->StoredRange(client::kTxnPart,
+                                        {Lanes::Prefix(random_.Uniform(Lanes::kCount)) +
+                                             std::to_string(random_.Uniform(10)),
+                                         ""})
+                          .start);
+                  return p.cluster()
+                      ->CallPd<pdpb::SplitRegionsResponse>("SplitRegions", request)
+                      .status();
+                })
+        .Wait()
+        .IgnoreError();
+  }
+
+  void Sleep(Duration time) { world_.fibers.Sleep(time); }
+
+  DrillWorld& world_;
+  Deployment& deployment_;
+  Random& random_ = world_.random;
+  std::list<Site>& sites_ = deployment_.sites();
+};
+
+}  // namespace
+
+void RunStorm(DrillWorld* world, Deployment* deployment) { DrillStorm(world, deployment).Run(); }
+
+}  // namespace tikv::sim
