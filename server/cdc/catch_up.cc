@@ -101,7 +101,9 @@ void CatchUp::Scan() {
   for (; scanning_ < kMaxScanning && !runnable_.empty(); runnable_.pop_front()) {
     const SubscriptionPtr& s = runnable_.front();
     if (s->phase == Phase::kEnded) continue;
-    if (!registry_.HasRoom(*s->stream, kMaxPendingForScans, FeedStream::kMessageBytes)) {
+    const size_t max_pending = BUGGIFY("cdc: any output holds up a scan") ? 1 : kMaxPendingForScans;
+    if (!registry_.HasRoom(*s->stream, max_pending, FeedStream::kMessageBytes)) {
+      PROBE("cdc: a catch-up waits for its consumer");
       s->stream->parked.push_back(s);
       continue;
     }
