@@ -169,7 +169,10 @@ std::string FormatAccess(const json& access) {
     return fmt::format("{}{}.\n", text, Message(known));
   }
   const json& entries = MemberOf(access, "grants");
-  return text + (entries.empty() ? "There are no grants.\n" : "\n" + GrantsTable(entries));
+  if (entries.empty()) return text + "There are no grants.\n";
+  if (MemberOf(access, "mode") == "log")
+    text += "In this mode, requests that count as refused are served.\n";
+  return text + "\n" + GrantsTable(entries);
 }
 
 absl::StatusOr<std::string> ShowAccess(const PdApi& pd, const AccessCommand& command) {

@@ -41,5 +41,11 @@ TEST(FormatAccess, ShowsUseAgainstLimits) {
   }
 }
 
+TEST(FormatAccess, SaysThatLoggedRequestsAreServed) {
+  EXPECT_THAT(
+      FormatAccess(nlohmann::json::parse(R"({"mode": "log", "grants": [{"name": "shop"}]})")),
+      testing::HasSubstr("count as refused are served"));
+}
+
 }  // namespace
 }  // namespace tikv::client
