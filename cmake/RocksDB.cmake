@@ -1,5 +1,5 @@
 # tikv_rocksdb: RocksDB 9.10, compiled from source into the user's cache.  Every preset links this one library,
-# so sanitizers test the version that ships; only `optimized` compiles its own.
+# so sanitizers test the version that ships; only `optimized` and `tsan` compile their own.
 #
 # Debian 12's RocksDB 7.8 cannot be used: after a cache miss or a read error it returns empty values and
 # incomplete scans with an OK status (lib/engine/rocks/README.md).  Debian's binaries also keep assertions,
@@ -17,13 +17,23 @@ endif()
 include(${CMAKE_CURRENT_LIST_DIR}/RocksDBDownload.cmake)
 
 set(settings
-  -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=g++ -DCMAKE_C_COMPILER=gcc
+  -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=${TIKV_CROSS_PREFIX}g++ -DCMAKE_C_COMPILER=${TIKV_CROSS_PREFIX}gcc
   -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40  # reads the same headers less often
   -DUSE_RTTI=ON -DPORTABLE=ON -DFAIL_ON_WARNINGS=OFF -DROCKSDB_BUILD_SHARED=OFF -DCCACHE_FOUND=OFF
   -DWITH_SNAPPY=ON -DWITH_LZ4=ON -DWITH_ZSTD=ON -DWITH_ZLIB=ON -DWITH_BZ2=ON -DWITH_GFLAGS=OFF -DWITH_LIBURING=OFF
   -DWITH_TESTS=OFF -DWITH_ALL_TESTS=OFF -DWITH_BENCHMARK_TOOLS=OFF -DWITH_CORE_TOOLS=OFF -DWITH_TOOLS=OFF
   -DWITH_TRACE_TOOLS=OFF)
-set(flags "-O2 -DNDEBUG -w")
+if(CMAKE_CROSSCOMPILING)
+  list(APPEND settings -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=${CMAKE_SYSTEM_PROCESSOR}
+    -DCMAKE_SYSROOT=${CMAKE_SYSROOT})
+endif()
+set(flags "-DNDEBUG -w -fsigned-char ${TIKV_GCC_HEAP_FLAG}")
+if(TIKV_SANITIZE STREQUAL "thread")
+  # RocksDB's threads call our filters, listeners, file system and memtable, so TSan must see how they synchronise.
+  string(APPEND flags " -O1 -fsanitize=thread")
+else()
+  string(APPEND flags " -O2 ${TIKV_HARDENING_FLAGS}")
+endif()
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   string(APPEND flags " -msse4.2 -mpclmul")  # Hardware CRC32C.  RocksDB finds arm64's by itself.
   if(TIKV_PGO)
@@ -32,7 +42,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
 endif()
 
 # The library is kept under a hash of everything that it is made from.
-execute_process(COMMAND g++ -dumpfullversion OUTPUT_VARIABLE compiler)
+execute_process(COMMAND ${TIKV_CROSS_PREFIX}g++ -dumpfullversion OUTPUT_VARIABLE compiler)
 file(SHA256 ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake selection)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake)
 string(SHA256 key "${sha256};${selection};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
@@ -42,7 +52,7 @@ if(TIKV_PGO)
   # Both stages build in one folder, where the profile lies beside the objects.
   set(library ${CMAKE_BINARY_DIR}/rocksdb-${key}/librocksdb.a)
   list(JOIN TIKV_PGO_FLAGS " " pgo_flags)
-  string(APPEND flags " -fsigned-char ${pgo_flags}")
+  string(APPEND flags " ${pgo_flags}")
   list(APPEND settings -DCMAKE_AR=${CMAKE_AR} -DCMAKE_RANLIB=${CMAKE_RANLIB} -DTIKV_OPTIMIZE_ALL=ON)
   list(APPEND settings -DCMAKE_CXX_STANDARD=${CMAKE_CXX_STANDARD})  # The link compares the standard library's types.
 endif()

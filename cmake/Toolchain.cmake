@@ -14,6 +14,10 @@ endif()
 
 set(TIKV_SANITIZE "" CACHE STRING "Sanitizers to build with, as given to -fsanitize=")
 option(TIKV_FUZZ "Count edges and comparisons, so that libFuzzer's targets can be linked (clang)" OFF)
+# Only CI sets this by default, since a user's compiler may have warnings that ours lacks.  Sanitizers cause false ones.
+if(NOT TIKV_SANITIZE)
+  option(CMAKE_COMPILE_WARNING_AS_ERROR "Fail on any warning" $ENV{TIKV_WERROR})
+endif()
 set(TIKV_PGO "" CACHE STRING "The stage of a fully optimised build: generate or use (see cmake/train)")
 
 # Our sources are short, and most of what one costs is the headers that it reads and the templates that
@@ -43,9 +47,21 @@ add_link_options(-pthread)
 add_compile_options(-fPIC)
 
 add_compile_options(-fsigned-char)  # arm64 then handles bytes as the tested x86-64 does.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  add_compile_options(-ffp-contract=off)  # A fused multiply-add rounds otherwise, so stores would differ in SQL results.
+endif()
 
-# Release keeps CHECK; NDEBUG only removes assert() of the standard library and of dependencies.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+# Debian's hardening flags, which RocksDB gets too.  Ubuntu's compiler has its own level of _FORTIFY_SOURCE.
+set(TIKV_HARDENING_FLAGS "-fstack-protector-strong -fstack-clash-protection -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")
+add_link_options(-Wl,-z,relro -Wl,-z,now)
+
+# With fewer garbage collections, g++ takes about a tenth less time.
+set(TIKV_GCC_HEAP_FLAG --param=ggc-min-heapsize=524288)
+
+# Release keeps CHECK; NDEBUG only removes assert() of the standard library and of dependencies.  Its stack traces
+# name functions but not lines, which would add a tenth to the build.  Configure with CXXFLAGS=-g1 to get them.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG ${TIKV_HARDENING_FLAGS}")
+set(CMAKE_C_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 if(TIKV_SANITIZE)
   # No optimisation: that would double what compiling takes, and CI does it from cold.
@@ -86,7 +102,7 @@ if(TIKV_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link -fsanitize-address-outline-instrumentation
     -fsanitize-ignorelist=ignorelist-${hash}.txt -fsanitize-coverage-ignorelist=ignorelist-${hash}.txt)
 endif()
-add_compile_options(-Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
+add_compile_options(-Wall -Wextra -Werror=format-security -Wno-unused-parameter -Wno-missing-field-initializers
                     -fno-semantic-interposition)
 if(TIKV_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The added checks hide from the compiler what its flow analysis needs; the release build warns.
@@ -94,7 +110,7 @@ if(TIKV_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # subobject-linkage: it takes sources that are compiled together for headers.
-  add_compile_options(-Wno-tsan -Wno-subobject-linkage -fdiagnostics-color=always)
+  add_compile_options(-Wno-tsan -Wno-subobject-linkage -fdiagnostics-color=always ${TIKV_GCC_HEAP_FLAG})
 else()
   add_compile_options(-Werror=thread-safety)
 endif()
@@ -106,6 +122,10 @@ add_compile_definitions(FMT_SHARED SPDLOG_SHARED_LIB SPDLOG_COMPILED_LIB SPDLOG_
 find_program(MOLD mold)
 if(MOLD)
   add_link_options(-fuse-ld=mold)
+  if(CMAKE_CROSSCOMPILING)  # A cross compiler does not look for it on the PATH.
+    file(CREATE_LINK ${MOLD} ${CMAKE_BINARY_DIR}/ld.mold SYMBOLIC)
+    add_link_options(-B${CMAKE_BINARY_DIR})
+  endif()
 endif()
 add_link_options(-Wl,--as-needed)
 

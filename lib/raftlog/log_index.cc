@@ -36,7 +36,10 @@ class LogIndex::Applier final : public ItemVisitor {
     Open(id).Compact(index, term, segment_);
   }
   void Remove(GroupId id) override {
-    Open(id) = Group();
+    // Assigning a new Group would copy its unused inline bytes, of which g++ 12 warns.
+    Group* const group = &Open(id);
+    std::destroy_at(group);
+    std::construct_at(group);
     Close();
     index_->groups_.erase(id);
   }
