@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestStoreSignals sends what "systemctl reload" and requests for statistics send.
@@ -61,6 +63,11 @@ func TestStoreRemoved(t *testing.T) {
 		}
 	}
 	mustServe(t, rawClient(t, c), "removed")
+	for path, section := range map[string]string{"stores": "bytes-write-rate", "regions/write": "as_peer"} {
+		var hot map[string]map[string]any
+		require.NoError(t, c.Admin("GET", "/pd/api/v1/hotspot/"+path, "", &hot))
+		require.Len(t, hot[section], 1, "the stores in hotspot/%s", path)
+	}
 }
 
 // TestPlaygroundWithRemovedStore: the playground neither restarts such a store nor waits for it.

@@ -16,7 +16,7 @@ HotByStore CopyHotRegions(const ClusterState& state, LoadKind kind,
                           const std::set<uint64_t>& wanted) {
   HotByStore out;
   for (const auto& [id, store] : state.stores.all()) {
-    if (!wanted.empty() && !wanted.contains(id)) continue;
+    if (wanted.empty() ? store.removed() : !wanted.contains(id)) continue;
     const StoreLoad& carried = state.hot.Of(store.id());
     std::vector<HotRegion>& list = out[id];
     for (const RegionId region : kind == LoadKind::kWritePeer ? carried.peers : carried.leaders) {
@@ -87,6 +87,7 @@ Json HotStores(const ClusterState& s) {
               {"keys-write-rate", Json::object()},  {"keys-read-rate", Json::object()},
               {"query-write-rate", Json::object()}, {"query-read-rate", Json::object()}};
   for (const auto& [id, store] : s.stores.all()) {
+    if (store.removed()) continue;
     const auto& st = store.stats;
     const double seconds =
         st.interval().end_timestamp() > st.interval().start_timestamp()
