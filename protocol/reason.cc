@@ -33,6 +33,8 @@ Reason ReasonOfLegacyText(std::string_view text) {
   if (text.starts_with("keyspace ") && mentions(" is not enabled")) return Reasons::KEYSPACE_CLOSED;
   if (text.starts_with("outcome unknown")) return Reasons::OUTCOME_UNKNOWN;
   if (text.starts_with(kTemporaryPrefix)) return Reasons::TEMPORARY;
+  if (text.ends_with("is up and connected")) return Reasons::TEMPORARY;
+  if (mentions("ErrUnsafeRecoveryIsRunning")) return Reasons::RECOVERY_RUNNING;
   for (const auto& [name, reason] : kReasonsByName) {
     if (mentions(name)) return reason;
   }
@@ -42,6 +44,11 @@ Reason ReasonOfLegacyText(std::string_view text) {
 }
 
 }  // namespace
+
+Reason ParseReason(std::string_view name) {
+  Reason reason = Reasons::UNDECLARED;
+  return Reasons::Reason_Parse(std::string(name), &reason) ? reason : Reasons::UNDECLARED;
+}
 
 Reason ReasonNamed(std::string_view name) {
   for (const auto& [known, reason] : kReasonsByName) {
@@ -68,8 +75,7 @@ absl::Status WithReason(Reason reason, absl::Status status) {
 
 Reason DeclaredReason(const absl::Status& status) {
   const auto name = status.GetPayload(kReasonPayload);
-  Reason reason = Reasons::UNDECLARED;
-  return name && Reasons::Reason_Parse(std::string(*name), &reason) ? reason : Reasons::UNDECLARED;
+  return name ? ParseReason(std::string(*name)) : Reasons::UNDECLARED;
 }
 
 Reason ReasonOf(const absl::Status& status) {

@@ -12,6 +12,11 @@ namespace tikv::protocol {
 using Reasons = replicapb::ReasonFields;
 using Reason = Reasons::Reason;
 
+// PD's HTTP API declares a reason in this header, by its name in the enum.
+inline constexpr char kReasonHeader[] = "Tikv-Reason";
+// UNDECLARED for a name that this version does not know.
+Reason ParseReason(std::string_view name);
+
 // For TiKV's name of an error, such as "KeyTooLarge".
 Reason ReasonNamed(std::string_view name);
 

@@ -23,6 +23,8 @@ TEST(Reason, OlderServersAreUnderstood) {
   EXPECT_EQ(of("ResultTooLarge: the result exceeds 1 bytes"), Reasons::RESULT_TOO_LARGE);
   EXPECT_EQ(of("keyspace 7 is not enabled"), Reasons::KEYSPACE_CLOSED);
   EXPECT_EQ(of("permission denied for \"KeyTooLarge\""), Reasons::PERMISSION_DENIED);
+  EXPECT_EQ(of("invalid input store 4 is up and connected"), Reasons::TEMPORARY);
+  EXPECT_EQ(of("[PD:unsaferecovery:ErrUnsafeRecoveryIsRunning]"), Reasons::RECOVERY_RUNNING);
   EXPECT_EQ(of(""), Reasons::OTHER);
 }
 

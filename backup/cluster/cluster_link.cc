@@ -9,6 +9,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "proto/debugpb.pb.h"
+#include "protocol/announcement.h"
 #include "protocol/backup.h"
 #include "protocol/keyspace.h"
 
@@ -45,7 +46,7 @@ absl::StatusOr<ClusterLink> ClusterLink::Refreshed() const {
 absl::Status ClusterLink::LearnVersions() {
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, Stores());
   has_extensions_ = std::ranges::any_of(
-      stores, [](const metapb::Store& store) { return store.git_hash().starts_with("format-"); });
+      stores, [](const metapb::Store& store) { return protocol::FormatOf(store) > 1; });
   if (has_extensions_) {
     ASSIGN_OR_RETURN(const nlohmann::json format, ReadIfServed("/pd/api/v1/cluster/format"));
     format_ = static_cast<int>(NumberAt(format, "usable"));

@@ -1,3 +1,3 @@
 tikv_library(NAME client_admin COLD
   SOURCES access_api.cc pd_api.cc printable.cc typed_key.cc
-  DEPS lib_base lib_env_posix lib_http)
+  DEPS lib_base lib_env_posix lib_http protocol)

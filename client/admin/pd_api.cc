@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "lib/env/posix/threads.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -28,7 +29,8 @@ absl::Status RefusalOf(const http::Response& response) {
                                               : absl::StatusCode::kFailedPrecondition,
                        fmt::format("PD answered {}: {}", response.status, message));
   refusal.SetPayload(kHttpStatusPayload, absl::Cord(std::to_string(response.status)));
-  return refusal;
+  const auto reason = http::FindHeader(response.headers, protocol::kReasonHeader);
+  return reason ? protocol::WithReason(protocol::ParseReason(*reason), refusal) : refusal;
 }
 
 bool PdAnswered(const absl::Status& status, int http_status) {

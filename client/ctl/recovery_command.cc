@@ -16,6 +16,7 @@
 #include "lib/rpc/typed.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/pd_recovery.h"
+#include "protocol/reason.h"
 
 namespace tikv::protocol {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryInfo, cluster_id, store_id, max_id, max_ts,
@@ -78,11 +79,11 @@ absl::Status StartRecovery(const PdApi& pd, const RecoveryCommand& command) {
                                   {"timeout", command.wait_seconds}};
   return WaitFor(std::min(command.wait_seconds, 30), [&] {
     const absl::Status status = pd.Call("POST", kRecoveryPath, request).status();
+    const protocol::Reason reason = protocol::ReasonOf(status);
     // The caller checks that it is the same request.
-    if (Message(status).find("IsRunning") != std::string_view::npos) return absl::OkStatus();
-    return Message(status).ends_with("is up and connected")
-               ? absl::UnavailableError(status.message())
-               : status;
+    if (reason == protocol::Reasons::RECOVERY_RUNNING) return absl::OkStatus();
+    return reason == protocol::Reasons::TEMPORARY ? absl::UnavailableError(status.message())
+                                                  : status;
   });
 }
 

@@ -1,6 +1,7 @@
 #include "client/txn/gc_hold.h"
 
 #include "client/txn/errors.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -14,7 +15,10 @@ absl::Status BarrierStatus(const absl::Status& status, uint64_t ts) {
   if (absl::IsPermissionDenied(status)) {
     return Annotate(status, "a tenant can hold GC only in a keyspace with its own safe points");
   }
-  return Message(status).find("BehindTxnSafePoint") != std::string::npos ? GcHasPassed(ts) : status;
+  // TiKV's PD and releases up to 0.2.0 declare no reason.
+  const bool passed = protocol::DeclaredReason(status) == protocol::Reasons::BELOW_SAFE_POINT ||
+                      Message(status).find("BehindTxnSafePoint") != std::string::npos;
+  return passed ? GcHasPassed(ts) : status;
 }
 
 void SetKeyspaceBarrier(const GcHold& hold, uint32_t keyspace, uint64_t ts, int64_t ttl_seconds,

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "lib/pdchannel/pd_channel_impl.h"
+#include "proto/extension_fields.h"
+#include "protocol/reason.h"
 
 namespace tikv::pdchannel {
 
@@ -60,7 +62,10 @@ absl::Status HeaderStatus(const pdpb::ResponseHeader& header) {
     case pdpb::GLOBAL_CONFIG_NOT_FOUND:
       return NotFound("{}", error.message());
     default:
-      return Unknown("{}", error.message());
+      const absl::Status status = Unknown("{}", error.message());
+      const protocol::Reason reason = ExtensionOf<protocol::Reasons>(error).reason();
+      return reason == protocol::Reasons::UNDECLARED ? status
+                                                     : protocol::WithReason(reason, status);
   }
 }
 

@@ -6,6 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "pd/cluster/tidb_keys.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 
@@ -118,10 +119,12 @@ absl::StatusOr<ServiceSafePoint> GcScopes::SetBarrier(uint32_t scope, GcState::B
     CHECK_EQ(scope, kNullKeyspace);
     for (const auto& [keyspace, state] : of_keyspaces_) {
       if (ts >= state.txn_safe_point()) continue;
-      return InvalidArgument(
-          "[PD:gc:ErrGlobalGCBarrierTSBehindTxnSafePoint]trying to set a global GC barrier on ts "
-          "{} which is already behind the txn safe point {} of keyspace {}",
-          ts, state.txn_safe_point(), keyspace);
+      return protocol::WithReason(
+          protocol::Reasons::BELOW_SAFE_POINT,
+          InvalidArgument("[PD:gc:ErrGlobalGCBarrierTSBehindTxnSafePoint]trying to set a global GC "
+                          "barrier on ts "
+                          "{} which is already behind the txn safe point {} of keyspace {}",
+                          ts, state.txn_safe_point(), keyspace));
     }
   }
   ASSIGN_OR_RETURN(const auto point, StateOf(scope).SetBarrier(kind, id, ts, ttl_s, now_s));

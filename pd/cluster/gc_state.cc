@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -99,10 +100,12 @@ absl::StatusOr<ServiceSafePoint> GcState::SetBarrier(Barrier kind, const std::st
                            ttl_s);
   }
   if (ts < txn_safe_point_) {
-    return InvalidArgument(
-        "[PD:gc:ErrGCBarrierTSBehindTxnSafePoint]trying to set a GC barrier on ts {} which is "
-        "already behind the txn safe point {}",
-        ts, txn_safe_point_);
+    return protocol::WithReason(
+        protocol::Reasons::BELOW_SAFE_POINT,
+        InvalidArgument(
+            "[PD:gc:ErrGCBarrierTSBehindTxnSafePoint]trying to set a GC barrier on ts {} which is "
+            "already behind the txn safe point {}",
+            ts, txn_safe_point_));
   }
   auto& barriers = kind == Barrier::kGlobal ? global_ : services_;
   if (!barriers.contains(id) && barriers.size() >= kMaxServices) {

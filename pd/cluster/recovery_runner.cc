@@ -4,6 +4,7 @@
 
 #include "pd/cluster/rollbacks.h"
 #include "protocol/pd_recovery.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -38,7 +39,8 @@ absl::Status CheckFailedStores(const ClusterState& state, const RecoveryRequest&
     if (store == nullptr) return InvalidArgument("store {} doesn't exist", id);
     if (store->removed() || request.dry_run) continue;
     if (!store->SilentFor(0, now_ms, state.leader_since_ms))
-      return InvalidArgument("store {} is up and connected", id);
+      return protocol::WithReason(protocol::Reasons::TEMPORARY,
+                                  InvalidArgument("store {} is up and connected", id));
     if (++new_tombstones > kMaxNewTombstones)
       return InvalidArgument(
           "at most {} stores can be removed at a time: name some, abort, and then name all",

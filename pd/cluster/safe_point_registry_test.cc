@@ -1,6 +1,7 @@
 #include "pd/cluster/safe_point_registry.h"
 
 #include "pd/cluster/testing/tenants_fixture.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd::cluster_testing {
 namespace {
@@ -29,6 +30,29 @@ TEST_F(SafePointTest, StopsAtABarrierAndNeverGoesBack) {
   Reelect();
   EXPECT_EQ(cluster_->safe_points().GcSafePoint(kNullKeyspace).value(), 300u);
   EXPECT_TRUE(absl::IsInvalidArgument(AdvanceBoth(77, 100).status()));
+}
+
+TEST_F(SafePointTest, ARenewedServiceSafePointSurvivesAnElection) {
+  Bootstrap();
+  for (const uint64_t safe_point : {200, 300}) {
+    ASSERT_TRUE(AskFor<GcState::ServiceUpdate>([&](auto done) {
+                  cluster_->safe_points().UpdateService(kNullKeyspace, "backup", INT64_MAX,
+                                                        safe_point, 0, std::move(done));
+                }).ok());
+  }
+  Reelect();
+  EXPECT_EQ(AdvanceBoth(kNullKeyspace, 500)->new_point, 300u);
+}
+
+TEST_F(SafePointTest, ALateBarrierIsRefusedWithAReason) {
+  Bootstrap();
+  ASSERT_TRUE(AdvanceBoth(kNullKeyspace, 500).ok());
+  for (const auto kind : {GcState::Barrier::kOfKeyspace, GcState::Barrier::kGlobal}) {
+    const auto barrier = AskFor<ServiceSafePoint>([&](auto done) {
+      cluster_->safe_points().SetBarrier(kNullKeyspace, kind, "watch", 300, 60, 0, std::move(done));
+    });
+    EXPECT_EQ(protocol::DeclaredReason(barrier.status()), protocol::Reasons::BELOW_SAFE_POINT);
+  }
 }
 
 TEST_F(SafePointTest, UnderApiV2TheSharedGcSafePointIsLeftToTheCollector) {

@@ -8,6 +8,7 @@
 #include "lib/rpc/typed.h"
 #include "pd/service/grpc/region_metrics.h"
 #include "proto/pdpb.pb.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 
@@ -27,11 +28,13 @@ class Reply {
     responder_.Reply(response);
   }
   // OK on the wire, the error in the header.
-  void HeaderError(pdpb::ErrorType type, std::string_view text) {
+  void HeaderError(pdpb::ErrorType type, std::string_view text,
+                   protocol::Reason reason = protocol::Reasons::UNDECLARED) {
     Response response;
     auto* error = response.mutable_header()->mutable_error();
     error->set_type(type);
     error->set_message(std::string(text));
+    if (reason != protocol::Reasons::UNDECLARED) protocol::DeclareReason(error, reason);
     Send(std::move(response));
   }
   void Fail(absl::Status status) { responder_.Fail(std::move(status)); }
@@ -41,7 +44,7 @@ class Reply {
   void Error(const absl::Status& status, pdpb::ErrorType type = pdpb::UNKNOWN) {
     const bool server = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
                         absl::IsResourceExhausted(status);
-    server ? Fail(status) : HeaderError(type, Message(status));
+    server ? Fail(status) : HeaderError(type, Message(status), protocol::DeclaredReason(status));
   }
   // Sends success or the error.
   void Finish(const absl::Status& status) { status.ok() ? Send() : Error(status); }

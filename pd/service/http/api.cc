@@ -68,6 +68,8 @@ void HttpCall::Raw(int status, std::string content_type, std::string body) {
   http::Response r;
   r.status = status;
   r.headers = BrowserHeaders(std::move(content_type));
+  if (reason_ != protocol::Reasons::UNDECLARED)
+    r.headers.emplace_back(protocol::kReasonHeader, protocol::Reasons::Reason_Name(reason_));
   r.body = std::move(body);
   if (read_ == nullptr) return responder_.Send(std::move(r));
   read_->WhenDurable([call = self_.lock(), r = std::move(r)](absl::Status s) mutable {
@@ -232,6 +234,8 @@ void Api::Redirect(const CallPtr& call, int attempt) {
         // That member does not serve yet, or no longer does, and has not run the request.
         if (r->status == 500 && r->body.starts_with(kNotLeader) && attempt < kAttempts)
           return retry();
+        if (const auto reason = http::FindHeader(r->headers, protocol::kReasonHeader))
+          call->DeclareReason(protocol::ParseReason(*reason));
         call->Raw(r->status,
                   std::string(http::FindHeader(r->headers, "Content-Type").value_or(kJsonType)),
                   std::move(r->body));

@@ -19,6 +19,7 @@
 #include "lib/rpc/channel.h"
 #include "pd/cluster/cluster.h"
 #include "pd/core/json.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 
@@ -69,6 +70,8 @@ class HttpCall {
   // InvalidArgument 400, Unavailable 503, else `other`.
   void Error(const absl::Status& s, int other = 500);
   void Raw(int status, std::string content_type, std::string body);
+  // Call it before the reply, which then has protocol::kReasonHeader.
+  void DeclareReason(protocol::Reason reason) { reason_ = reason; }
 
   // The answer depends on what Cluster::Read has shown, so it waits until that is durable.
   void DependOn(Cluster* cluster) { read_ = cluster; }
@@ -88,6 +91,7 @@ class HttpCall {
   http::Responder responder_;
   std::weak_ptr<HttpCall> self_;
   Cluster* read_ = nullptr;  // See DependOn.
+  protocol::Reason reason_ = protocol::Reasons::UNDECLARED;
   metrics::Concurrency::Held under_way_;
 };
 using CallPtr = std::shared_ptr<HttpCall>;

@@ -92,6 +92,8 @@ void StartRecovery(Api& api, const CallPtr& call, Json& body) {
   api.cluster().recovery().Start(request, [call](const absl::Status& s) {
     if (s.ok()) return call->Message("Request has been accepted.");
     if (absl::IsUnavailable(s)) return call->Error(s);
+    call->DeclareReason(absl::IsAlreadyExists(s) ? protocol::Reasons::RECOVERY_RUNNING
+                                                 : protocol::DeclaredReason(s));
     call->Message(
         fmt::format("{}{}",
                     absl::IsAlreadyExists(s) ? "[PD:unsaferecovery:ErrUnsafeRecoveryIsRunning]"
