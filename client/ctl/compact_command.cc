@@ -11,6 +11,7 @@
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "proto/debugpb.pb.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::client {
 namespace {
@@ -21,7 +22,7 @@ absl::StatusOr<std::string> BoundOf(const CompactCommand& command, const std::st
   const RawCodec codec(command.api, command.keyspace.value_or(0));
   std::string wire = is_end ? codec.RangeEnd(key) : codec.Key(key);
   if (!command.txn) return codec.ToPd(wire);
-  if (command.api == ApiVersion::kV2) wire[0] = 'x';  // The keyspace's transactional half.
+  if (command.api == ApiVersion::kV2) wire[0] = protocol::kTxnKeyMode;
   return wire.empty() ? wire : EncodeMemcomparable(wire);
 }
 

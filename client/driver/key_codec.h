@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/keyspace.h"
+
 namespace tikv::client {
 
 // A wire key is the user's key, in API V2 behind a prefix: 'r' (raw) or 'x' (transactional) and
@@ -38,7 +40,7 @@ class KeyCodec {
   uint32_t keyspace() const { return keyspace_; }
 
  protected:
-  enum class Mode : char { kRaw = 'r', kTransactional = 'x' };
+  enum class Mode : char { kRaw = protocol::kRawKeyMode, kTransactional = protocol::kTxnKeyMode };
   KeyCodec(Mode mode, std::optional<uint32_t> keyspace);
 
  private:

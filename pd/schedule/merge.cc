@@ -11,6 +11,7 @@
 #include "pd/schedule/filter.h"
 #include "pd/schedule/fit.h"
 #include "pd/schedule/hot_statistics.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::pd {
 namespace {
@@ -36,10 +37,11 @@ bool HaveFixedBoundary(const ClusterView& view, const RegionInfo& a, const Regio
 
 // The prefix of the TiDB table in which the region starts; "" outside of tables.
 std::string TablePrefix(const ClusterView& view, const RegionInfo& region) {
-  constexpr size_t kKeyspaceBytes = 4, kTableBytes = 9;
+  constexpr size_t kTableBytes = 9;
   std::string_view start = region.start();
   std::string key = DecodeMemcomparable(&start).value_or("");
-  if (view.keyspaces != nullptr && key.starts_with('x')) key.erase(0, kKeyspaceBytes);
+  if (view.keyspaces != nullptr && key.starts_with(protocol::kTxnKeyMode))
+    key.erase(0, protocol::kKeyspacePrefixBytes);
   return key.starts_with('t') && key.size() >= kTableBytes ? key.substr(0, kTableBytes) : "";
 }
 

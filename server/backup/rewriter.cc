@@ -2,6 +2,7 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
@@ -52,7 +53,8 @@ absl::StatusOr<Rewriter::Verdict> Rewriter::Rewrite(std::string_view data_key,
   if (api_ != ApiVersion::kV2 && !uses_timestamps) return verdict;
   if (!IsVersioned(key_)) return Unreadable("a key without a timestamp");
   if (api_ == ApiVersion::kV2) {
-    if (key_.starts_with('r') && cf_ == engine::Cf::kDefault) return RewriteRawV2();
+    if (key_.starts_with(protocol::kRawKeyMode) && cf_ == engine::Cf::kDefault)
+      return RewriteRawV2();
     if (std::string_view("xmt").find(key_.front()) == std::string_view::npos)
       return Unreadable("a key without a keyspace");
   }

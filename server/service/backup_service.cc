@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "protocol/backup.h"
+#include "protocol/keyspace.h"
 #include "server/backup/idle_cpu.h"
 #include "server/codec/timestamp.h"
 #include "server/service/bulk_metrics.h"
@@ -157,7 +158,7 @@ StorageError AdmitDownload(const RequestGate& gate, const import_sstpb::Download
     return gate.AdmitKind(protocol::kTxnKeys);
   }
   const bool raw = gate.storage_version() == ApiVersion::kV2
-                       ? first_key.starts_with('r')
+                       ? first_key.starts_with(protocol::kRawKeyMode)
                        : !IsEncodedKey(first_key, kTimestampBytes);
   return raw ? gate.AdmitKind(protocol::kRawKeys) : StorageError();
 }

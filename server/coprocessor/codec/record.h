@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/keyspace.h"
 #include "server/coprocessor/codec/datum.h"
 
 namespace tikv::copr {
@@ -28,7 +29,8 @@ struct Record {
 struct TableKey {
   // `kind` is 'r' or 'i'.  nullopt if the key is not of that kind.
   static std::optional<TableKey> Parse(std::string_view key, char kind) {
-    if (key.size() > 4 && key[0] == 'x') key.remove_prefix(4);
+    if (key.size() > protocol::kKeyspacePrefixBytes && key[0] == protocol::kTxnKeyMode)
+      key.remove_prefix(protocol::kKeyspacePrefixBytes);
     const size_t prefix = kind == 'i' ? 19 : 11;
     if (key.size() < prefix || key[0] != 't' || key[9] != '_' || key[10] != kind) {
       return std::nullopt;

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "protocol/keyspace.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server {
@@ -25,7 +26,8 @@ class TtlFilterFactory::Filter : public engine::CompactionFilter {
 
 bool TtlFilterFactory::MayExpire(std::string_view key) const {
   if (key.empty() || key.front() != kDataPrefix) return false;
-  return codec_.version() != ApiVersion::kV2 || (key.size() >= 2 && key[1] == 'r');
+  return codec_.version() != ApiVersion::kV2 ||
+         (key.size() >= 2 && key[1] == protocol::kRawKeyMode);
 }
 
 uint64_t TtlFilterFactory::ExpiresAt(std::string_view key, std::string_view value) const {
