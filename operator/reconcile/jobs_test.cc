@@ -184,6 +184,7 @@ TEST_F(Jobs, BackupFlagsFollowTheSpecAndTheImage) {
               testing::ContainsRegex("--only=txn.*--previous-encryption-key.*--allow-plain"));
   EXPECT_THAT(pod_, testing::HasSubstr(R"("secretName":"first")"));
   EXPECT_THAT(pod_, testing::HasSubstr("TIKV_CTL_BACKUP_ONCE"));
+  EXPECT_THAT(pod_, testing::HasSubstr("TIKV_CTL_CONNECT_TIMEOUT"));
   for (const auto& [image, is_new] : {std::pair("pd:0.1.0", false),
                                       {"host:5000/pd", false},
                                       {"host:5000/pd:v0.10.0@sha256:ab", true}}) {

@@ -482,6 +482,8 @@ Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vecto
                    : SetEnv("TIKV_CTL_PD", PdAddress(cluster), &program);
   // A repeated pod may find its backup complete.  0.1.0 accepts that, and would refuse a flag.
   if (storage != nullptr) SetEnv("TIKV_CTL_BACKUP_ONCE", "true", &program);
+  // A new pod's network, sidecar or DNS may be late.
+  if (storage != nullptr) SetEnv("TIKV_CTL_CONNECT_TIMEOUT", "120", &program);
   const api::Template pd = TemplateOf(cluster, kPd, cluster.spec.pd);
   Json pod = Frame(api::kPods, cluster.meta.ns, name, GroupLabels(cluster, api::kCtl, ""),
                    OwnerOf(cluster));
