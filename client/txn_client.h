@@ -118,6 +118,10 @@ struct TxnOptions {
   std::optional<std::chrono::steady_clock::time_point> deadline = std::nullopt;
   // Must outlive the call of Begin or Run.
   Cancellation* cancellation = nullptr;
+  // Pessimistic only: every read of a key that this transaction has locked returns its newest
+  // value.  Without this, only GetForUpdate does, and writing back what Get has returned loses an
+  // update.  The values may take up to max_buffer_bytes; beyond that, only Rollback is left.
+  bool read_locked_values = false;
 };
 
 // The keys of [start, end).  An empty `end` is the end of the key space.
@@ -218,8 +222,9 @@ class Transaction {
 
   uint64_t start_timestamp() const;
 
-  // As Snapshot's at the start timestamp, overlaid with this transaction's writes.  An iterator may
-  // miss writes that are made while it is in use.
+  // As Snapshot's at the start timestamp, overlaid with this transaction's writes; for locked keys,
+  // see TxnOptions::read_locked_values.  An iterator may miss writes that are made while it is in
+  // use.
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key);
   absl::StatusOr<std::vector<KeyValue>> BatchGet(const std::vector<std::string>& keys);
   absl::StatusOr<std::vector<KeyValue>> Scan(const ScanOptions& range, uint32_t limit);

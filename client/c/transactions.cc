@@ -44,7 +44,9 @@ absl::StatusOr<tikv_future*> BeginTxn(const tikv_client* handle, const tikv_txn_
   ASSIGN_OR_RETURN(const tikv_txn_options c, ReadOptions(given));
   if (c.lock_wait_ms != 0 && !c.pessimistic)
     return InvalidArgument("only a pessimistic transaction has a lock wait timeout");
-  TxnOptions options{.pessimistic = c.pessimistic, .check_reads = c.check_reads};
+  TxnOptions options{.pessimistic = c.pessimistic,
+                     .check_reads = c.check_reads,
+                     .read_locked_values = c.pessimistic};
   if (c.two_phase_commit) options.commit_mode = CommitMode::kTwoPhase;
   if (c.lock_wait_ms != 0)
     options.lock_wait_timeout = std::chrono::milliseconds(std::max(c.lock_wait_ms, 0));
@@ -68,7 +70,6 @@ template <class Result>
 tikv_future* CallTxn(const tikv_txn* txn, Kind kind, auto method, auto... arguments) {
   if (txn == nullptr) return Future::Failed(NullHandle());
   auto start = [method, ... arguments = std::move(arguments)](AsyncTxn* target, auto done) {
-    target->CacheLockedValues();
     (target->*method)(arguments..., std::move(done));
   };
   return Future::Start(txn, {txn->session, kind == Kind::kCommit}, [&](const FuturePtr& future) {

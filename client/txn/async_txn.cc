@@ -26,6 +26,9 @@ absl::Status CheckOptions(const TxnOptions& options) {
   if (options.fair_locking && !options.pessimistic) {
     return InvalidArgument("fair_locking needs a pessimistic transaction");
   }
+  if (options.read_locked_values && !options.pessimistic) {
+    return InvalidArgument("read_locked_values needs a pessimistic transaction");
+  }
   if (options.lock_wait_timeout.count() < 0 || options.lock_wait_timeout > kMaxTimeout) {
     return InvalidArgument("lock_wait_timeout must be between 0 and a year");
   }
@@ -328,11 +331,6 @@ void AsyncTxn::LockKeys(const Keys& keys, Callback<absl::Status> done) {
   if (state_->locked_values) return BatchGetForUpdate(sorted, std::move(locked));
   LockPessimistically(state_, TakeUnlocked(state_->buffer, &sorted), /*read=*/false,
                       std::move(locked));
-}
-
-void AsyncTxn::CacheLockedValues() {
-  if (state_->options.pessimistic && !state_->locked_values)
-    state_->locked_values.emplace(state_->options.max_buffer_bytes);
 }
 
 absl::Status AsyncTxn::Put(std::string_view key, std::string_view value) {

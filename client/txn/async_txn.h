@@ -31,7 +31,7 @@ struct CommitResult {
 // One call at a time, except that Get, BatchGet and Scan may overlap each other.  Only Interrupt,
 // Abandon, StopHeartbeats and the accessors may be called at any moment.  After Commit, Rollback or
 // Abandon every call fails with FailedPrecondition.  After any other failed call the transaction
-// can go on, except that a failed Flush, or too much for CacheLockedValues, leaves only Rollback.
+// can go on, except that a failed Flush, or too much for read_locked_values, leaves only Rollback.
 //
 // From its first lock until it ends, a transaction sends heartbeats that extend the TTL of its
 // primary lock.  Dropping the last reference sends nothing and ends the heartbeats once the call
@@ -68,9 +68,6 @@ class AsyncTxn : public std::enable_shared_from_this<AsyncTxn> {
   void GetForUpdate(const std::string& key, ValueCallback done);
   // The same without reading.
   void LockKeys(const std::vector<std::string>& keys, Callback<absl::Status> done);
-  // From now on, every read of a key with a pessimistic lock returns its newest value rather than
-  // the snapshot's.  The values may take up to max_buffer_bytes.
-  void CacheLockedValues();
 
   // These only change the write buffer, and may be called from any thread while no other call is
   // under way.  They take no lock, even in a pessimistic transaction: Commit checks a key that was

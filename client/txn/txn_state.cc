@@ -8,7 +8,9 @@ TxnState::TxnState(TxnContext* c, const TxnOptions& o, uint64_t ts)
       start_ts(ts),
       buffer(o.max_buffer_bytes),
       seen_ms_(PhysicalMs(ts)),
-      seen_at_(c->driver->clock->Now()) {}
+      seen_at_(c->driver->clock->Now()) {
+  if (o.read_locked_values) locked_values.emplace(o.max_buffer_bytes);
+}
 
 uint64_t TxnState::NowMs() const {
   const Duration passed = context->driver->clock->Now() - seen_at_;

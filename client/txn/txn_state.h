@@ -53,7 +53,7 @@ struct TxnState : std::enable_shared_from_this<TxnState> {
 
   Phase phase = Phase::kActive;
   WriteBuffer buffer;
-  // Lies between the buffer and the snapshot; see AsyncTxn::CacheLockedValues.
+  // Lies between the buffer and the snapshot; see TxnOptions::read_locked_values.
   std::optional<WriteBuffer> locked_values;
   std::string primary;  // A wire key; empty until the first lock.
   uint64_t for_update_ts = 0;

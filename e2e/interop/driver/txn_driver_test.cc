@@ -116,6 +116,20 @@ TEST_F(Txn, RunDoesNotCommitAfterAReadErrorThatNobodySaw) {
   }
 }
 
+TEST_F(Txn, ReadsOfALockedKeyAreOfTheSnapshotUnlessAskedOtherwise) {
+  for (const bool newest : {false, true}) {
+    const std::string key = Low(newest ? "newest" : "snapshot");
+    CHECK_OK(client->Run([&](Transaction& other) { return other.Put(key, "old"); }));
+    Transaction txn = Begin({.pessimistic = true, .read_locked_values = newest});
+    CHECK_OK(client->Run([&](Transaction& other) { return other.Put(key, "new"); }));
+    CHECK_OK(txn.LockKeys({key}));
+    const std::string expected = newest ? "new" : "old";
+    EXPECT_EQ(Must(txn.Get(key)), expected);
+    EXPECT_EQ(Drain(txn.Iterate(ScanOptions::Prefix(key))), (Pairs{{key, expected}}));
+  }
+  EXPECT_TRUE(absl::IsInvalidArgument(client->Begin({.read_locked_values = true}).status()));
+}
+
 TEST_F(Txn, RunEndsAtItsDeadlineOrCancellation) {
   TxnOptions options{.pessimistic = true, .lock_wait_timeout = std::chrono::hours(1)};
   Transaction holder = Begin(options);
