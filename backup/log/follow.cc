@@ -186,8 +186,9 @@ class LogWriter {
     if (events.ok() && events->empty()) {
       if (clock_.Now() - r->last_event < kLongestPause) return events;
       RETURN_IF_ERROR(store_.CheckClaim());
+      const std::string obstacle = r->feed.Obstacle();
       progress_.Note(fmt::format("the log stands at {}: {}", TimeText(r->builder.from_ts()),
-                                 r->feed.Obstacle()));
+                                 obstacle.empty() ? "waiting for the stores or PD" : obstacle));
     }
     r->last_event = clock_.Now();
     return events;

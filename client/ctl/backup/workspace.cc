@@ -1,5 +1,7 @@
 #include "client/ctl/backup/workspace.h"
 
+#include <malloc.h>
+
 #include <set>
 
 #include "client/ctl/backup/remote_cluster.h"
@@ -10,6 +12,18 @@
 #include "lib/env/posix/threads.h"
 
 namespace tikv::client {
+namespace {
+
+// By default, glibc makes eight arenas for each core of the machine, and each keeps up to 64 MiB
+// that it has freed.  A command that runs for long would outgrow any limit as its threads move
+// between them.
+void LimitFreeMemory() {
+  mallopt(M_ARENA_MAX, 4);
+  mallopt(M_MMAP_THRESHOLD, 2 << 20);
+  mallopt(M_TRIM_THRESHOLD, 4 << 20);
+}
+
+}  // namespace
 
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
   const absl::StatusOr<Duration> duration = config::ParseDuration(text);
@@ -97,6 +111,7 @@ absl::Status Workspace::Open(const BackupCommand& command, const std::string& fo
   ASSIGN_OR_RETURN(const uint64_t memory,
                    SizeOption("--memory-limit", command.memory_limit, 256 << 20));
   repository->set_memory_limit(memory);
+  LimitFreeMemory();
   return absl::OkStatus();
 }
 
