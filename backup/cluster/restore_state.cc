@@ -20,7 +20,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, sour
                                                 token, commit_ts, raw_done, txn_ts, part, loaded,
                                                 records, warnings, inexact, log_ts, backup_ts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StandbyState, position, pending_ts, raw_ts,
-                                                increment_ts, source_epoch, origin, without_access,
+                                                increment_ts, source_epoch, origin,
+                                                reloads_former_primary, without_access,
                                                 source_has_raw, pending_deletions, attempt,
                                                 attempt_generation)
 

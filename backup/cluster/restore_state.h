@@ -39,6 +39,11 @@ enum class StandbyOrigin {
 
 // What only a standby has.
 struct StandbyState {
+  // Whether PD has keys of the applications that may have been deleted on the primary since.
+  bool HasFormerEtcdKeys() const {
+    return origin != StandbyOrigin::kBackup || reloads_former_primary;
+  }
+
   uint64_t position = 0;    // It has all commits up to here: protocol::kStandbyPositionItem.
   uint64_t pending_ts = 0;  // It may have some of the versions up to here, and has no later ones.
   uint64_t raw_ts = 0;      // Its raw keys are as of this time.
@@ -47,9 +52,10 @@ struct StandbyState {
   uint64_t increment_ts = 0;
   std::string source_epoch = {};  // The primary's at the position; "" if that is unknown.
   StandbyOrigin origin = StandbyOrigin::kBackup;
-  bool without_access = false;         // It ignores the primary's grants and mode.
-  bool source_has_raw = false;         // The primary has raw keys.
-  std::string pending_deletions = {};  // A warning for the promotion.
+  bool reloads_former_primary = false;  // A reload makes the origin kBackup.
+  bool without_access = false;          // It ignores the primary's grants and mode.
+  bool source_has_raw = false;          // The primary has raw keys.
+  std::string pending_deletions = {};   // A warning for the promotion.
   // The last attempt at a promotion (Handshake), which may commit until it is cancelled.  "" once
   // the standby is promoted with --detach.
   std::string attempt = {};

@@ -152,9 +152,13 @@ class RestoreRun {
                      .ts = source.Time(),
                      .log_ts = source.log_ts,
                      .backup_ts = source.log_ts == 0 ? 0 : point_.ts};
-    if (options_.standby) job.standby.emplace();
-    // A standby of the same source that cannot resume its first load has nothing to lose.
     const RestoreState& earlier = claim_.state();
+    if (options_.standby) {
+      job.standby.emplace().reloads_former_primary = earlier.standby && earlier.fenced()
+                                                         ? earlier.standby->HasFormerEtcdKeys()
+                                                         : options_.clear;
+    }
+    // A standby of the same source that cannot resume its first load has nothing to lose.
     if (options_.standby && earlier.standby && earlier.fenced() && !earlier.follows() &&
         !earlier.aborted() && !claim_.CanResume(job))
       job.phase = RestorePhase::kClearing;

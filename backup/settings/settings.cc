@@ -22,6 +22,7 @@ using Json = nlohmann::json;
 constexpr char kBundlesPath[] = "/pd/api/v1/config/placement-rule";
 constexpr char kLabelRulesPath[] = "/pd/api/v1/config/region-label/rules";
 constexpr char kGcLifetimes[] = "gc_lifetimes";
+constexpr char kSharedLifetime[] = "gc.lifetime";
 constexpr char kKeyspaceGroups[] = "keyspace_resource_groups";
 
 absl::Status ReadResourceGroups(ClusterLink* cluster, Json* items) {
@@ -179,16 +180,19 @@ absl::Status DeleteGcLifetime(ClusterLink* cluster, const std::string& keyspace)
 absl::Status ReadSharedLifetime(ClusterLink* cluster, Json* items) {
   ASSIGN_OR_RETURN(const Json config, cluster->ReadIfServed("/pd/api/v1/config"));
   if (const std::string lifetime = TextAt(MemberOf(config, "gc"), "lifetime"); !lifetime.empty())
-    (*items)["gc.lifetime"] = lifetime;
+    (*items)[kSharedLifetime] = lifetime;
   return absl::OkStatus();
+}
+
+absl::Status SetSharedLifetime(ClusterLink* cluster, const Json& lifetime) {
+  return cluster->rest().Call("POST", "/pd/api/v1/gc/lifetime", {{"lifetime", lifetime}}).status();
 }
 
 // A lifetime that the cluster has stays, since a shorter one would destroy history.
 absl::Status WriteSharedLifetime(ClusterLink* cluster, const std::string&, const Json& item) {
   Json own;
   RETURN_IF_ERROR(ReadSharedLifetime(cluster, &own));
-  if (!own.is_null()) return absl::OkStatus();
-  return cluster->rest().Call("POST", "/pd/api/v1/gc/lifetime", {{"lifetime", item}}).status();
+  return own.is_null() ? SetSharedLifetime(cluster, item) : absl::OkStatus();
 }
 
 struct SettingKind {
@@ -199,10 +203,12 @@ struct SettingKind {
   absl::Status (*remove)(ClusterLink*, const std::string& name);
 };
 
+constexpr SettingKind kConfig{"config", "setting", ReadSharedLifetime, WriteSharedLifetime,
+                              [](ClusterLink*, const std::string&) { return absl::OkStatus(); }};
+
 constexpr SettingKind kSettingKinds[] = {
     {kGcLifetimes, "GC lifetime of keyspace", ReadGcLifetimes, WriteGcLifetime, DeleteGcLifetime},
-    {"config", "setting", ReadSharedLifetime, WriteSharedLifetime,
-     [](ClusterLink*, const std::string&) { return absl::OkStatus(); }},
+    kConfig,
     {"resource_groups", "resource group", ReadResourceGroups, WriteResourceGroup,
      DeleteResourceGroup},
     {kKeyspaceGroups, "resource group", ReadKeyspaceGroups, WriteResourceGroup,
@@ -222,7 +228,8 @@ absl::Status WarnIfRefused(const absl::Status& status, const SettingKind& kind,
   return absl::OkStatus();
 }
 
-// The names of the items that a standby has taken from its primary, by kind.
+// The names of the items that a standby has taken from its primary, by kind.  Under kSharedLifetime
+// are the values that it may have taken for that setting.
 using FollowedNames = std::map<std::string, std::set<std::string>>;
 constexpr char kFollowedItem[] = "standby-settings";
 
@@ -233,6 +240,20 @@ absl::Status SaveFollowedNames(ClusterLink* cluster, const FollowedNames& names,
   ASSIGN_OR_RETURN(const bool swapped, cluster->items().Swap(kFollowedItem, *stored, text));
   *stored = std::move(text);
   return swapped ? absl::OkStatus() : Aborted("another run has taken over");
+}
+
+// The primary's GC lifetime, or "" if it has none or the standby was given one of its own.
+absl::StatusOr<std::string> LifetimeToFollow(ClusterLink* cluster, const Json& settings,
+                                             const FollowedNames& followed) {
+  std::string wanted = TextAt(MemberOf(settings, kConfig.member), kSharedLifetime);
+  if (wanted.empty()) return wanted;
+  Json config;
+  RETURN_IF_ERROR(ReadSharedLifetime(cluster, &config));
+  const std::string own = TextAt(config, kSharedLifetime);
+  const auto taken = followed.find(kSharedLifetime);
+  const bool follows =
+      own.empty() || own == wanted || (taken != followed.end() && taken->second.contains(own));
+  return follows ? wanted : "";
 }
 
 }  // namespace
@@ -305,9 +326,16 @@ absl::Status MirrorSettings(ClusterLink* cluster, const Json& settings, Progress
       current[kind.member].insert(item.key());
     }
   }
+  ASSIGN_OR_RETURN(const std::string lifetime, LifetimeToFollow(cluster, settings, followed));
+  if (!lifetime.empty()) followed[kSharedLifetime].insert(lifetime);
   // First, or a crash could leave an item that no later run knows to be the primary's.
   RETURN_IF_ERROR(SaveFollowedNames(cluster, followed, &stored));
   RETURN_IF_ERROR(RestoreSettings(cluster, settings, progress));
+  if (!lifetime.empty()) {
+    const absl::Status set = SetSharedLifetime(cluster, lifetime);
+    RETURN_IF_ERROR(WarnIfRefused(set, kConfig, kSharedLifetime, "changed", progress));
+    current[kSharedLifetime] = set.ok() ? std::set{lifetime} : followed[kSharedLifetime];
+  }
   for (const SettingKind& kind : kSettingKinds) {
     for (const std::string& name : followed[kind.member]) {
       if (current[kind.member].contains(name)) continue;

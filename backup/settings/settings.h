@@ -22,7 +22,8 @@ nlohmann::json WithoutOtherKeyspaces(nlohmann::json settings, const nlohmann::js
 // as a rule that matches no store.  REQUIRES: the keyspaces exist.
 absl::Status RestoreSettings(ClusterLink* cluster, const nlohmann::json& settings,
                              Progress* progress);
-// The same for a standby.  It also deletes the items of earlier calls that `settings` lacks.
+// The same for a standby.  It also deletes the items of earlier calls that `settings` lacks, and
+// changes a GC lifetime that came from such a call.
 absl::Status MirrorSettings(ClusterLink* cluster, const nlohmann::json& settings,
                             Progress* progress);
 

@@ -26,9 +26,7 @@ class Promoter {
         run_(cluster, repository, std::move(claim), options, progress) {}
 
   absl::StatusOr<RestoreState> Run() {
-    if (!state().standby || state().aborted())
-      return protocol::WithReason(protocol::Reasons::NOT_A_STANDBY,
-                                  FailedPrecondition("the cluster is not a standby"));
+    RETURN_IF_ERROR(CheckIsStandby());
     if (standby().position == 0)
       return FailedPrecondition(
           "the standby has not loaded its first backup; run `tikv-ctl standby follow`");
@@ -44,6 +42,19 @@ class Promoter {
     return state();
   }
 
+  absl::Status Cancel() {
+    RETURN_IF_ERROR(CheckIsStandby());
+    if (state().sealed()) return TooLateToCancel();
+    if (state().phase != RestorePhase::kPromoting) return absl::OkStatus();
+    RETURN_IF_ERROR(run_.CheckReadable());  // In another bucket, the attempt would look undecided.
+    RETURN_IF_ERROR(run_.TakeOver([this] {
+      return state().phase == RestorePhase::kPromoting ? absl::OkStatus()
+                                                       : Aborted("another run has taken over");
+    }));
+    ASSIGN_OR_RETURN(const std::optional<Promotion> decided, Withdraw("it was cancelled"));
+    return decided ? TooLateToCancel() : absl::OkStatus();
+  }
+
  private:
   RestoreState& state() { return run_.state(); }
   StandbyState& standby() { return run_.standby(); }
@@ -55,6 +66,16 @@ class Promoter {
         "cluster {} was promoted first, and has written no log since: keep this one as its "
         "standby, or promote it with --detach",
         other.successor);
+  }
+
+  absl::Status CheckIsStandby() {
+    if (state().standby && !state().aborted()) return absl::OkStatus();
+    return protocol::WithReason(protocol::Reasons::NOT_A_STANDBY,
+                                FailedPrecondition("the cluster is not a standby"));
+  }
+
+  static absl::Status TooLateToCancel() {
+    return FailedPrecondition("the promotion is decided; run this without --cancel to finish it");
   }
 
   static absl::Status FormatTooOld() {
@@ -93,7 +114,13 @@ class Promoter {
     }));
     absl::StatusOr<Promotion> promotion = EndGeneration(generation);
     if (promotion.ok() && promotion->successor == cluster_.id()) return promotion;
-    return Withdraw(promotion.ok() ? Preceded(*promotion) : promotion.status());
+    const absl::Status why = promotion.ok() ? Preceded(*promotion) : promotion.status();
+    const absl::StatusOr<std::optional<Promotion>> decided = Withdraw(Message(why));
+    if (absl::IsAborted(decided.status())) return decided.status();
+    if (!decided.ok()) return Annotate(why, "the promotion is unfinished, so run this again");
+    if (decided->has_value()) return **decided;
+    return FailedPrecondition("the cluster is still a standby: {}{}", Message(why),
+                              absl::IsOutOfRange(why) ? "; --detach opens it as it is" : "");
   }
 
   // A new primary without a log has had no time to show life.
@@ -273,22 +300,20 @@ class Promoter {
         Printable(outcome->reason));
   }
 
-  // A commit may have succeeded without saying so, and then the promotion goes on.
-  absl::StatusOr<Promotion> Withdraw(const absl::Status& why) {
+  // Gives the standby back to its follower.  But a commit may have succeeded without saying so,
+  // and then this returns the promotion, which must go on.
+  absl::StatusOr<std::optional<Promotion>> Withdraw(std::string_view why) {
     const uint64_t token = state().token;
-    const absl::Status unknown = Annotate(why, "the promotion is unfinished, so run this again");
-    if (!run_.Refresh().ok()) return unknown;
+    RETURN_IF_ERROR(run_.Refresh());
     if (state().token != token) return Aborted("another run has taken over");
-    if (!OwnHandshake().Cancel(standby().attempt, Message(why)).ok()) return unknown;
-    const absl::StatusOr<Succession> succession = catalog_.ReadSuccession(state().source);
-    if (!succession.ok()) return unknown;
-    if (!succession->promotions.empty() && succession->promotions.back().successor == cluster_.id())
-      return succession->promotions.back();
+    RETURN_IF_ERROR(OwnHandshake().Cancel(standby().attempt, why).status());
+    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    if (!succession.promotions.empty() && succession.promotions.back().successor == cluster_.id())
+      return succession.promotions.back();
     cluster_.ReleaseGc(ChainHolder(repository_));
     state().MoveTo(RestorePhase::kFollowing);
-    if (!run_.claim().Save().ok()) return unknown;
-    return FailedPrecondition("the cluster is still a standby: {}{}", Message(why),
-                              absl::IsOutOfRange(why) ? "; --detach opens it as it is" : "");
+    RETURN_IF_ERROR(run_.claim().Save());
+    return std::nullopt;
   }
 
   absl::StatusOr<Promotion> Detach() {
@@ -429,10 +454,9 @@ class Promoter {
                             const Promotion& promotion) {
     if (!details.etcd_keys.empty() && backup.Id() != promotion.backup)
       progress_.Warn(fmt::format("etcd keys have no log, and are as of {}", TimeText(backup.ts)));
-    // Only a former primary has keys of the applications that may have been deleted since.
     return RestoreEtcdKeys(
         &cluster_, details.etcd_keys,
-        standby().origin == StandbyOrigin::kBackup ? EtcdMerge::kOverwrite : EtcdMerge::kMirror);
+        standby().HasFormerEtcdKeys() ? EtcdMerge::kMirror : EtcdMerge::kOverwrite);
   }
 
   static constexpr Duration kHandshakePoll = std::chrono::milliseconds(100);
@@ -453,6 +477,12 @@ absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* re
                                             const StandbyOptions& options, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
   return Promoter(cluster, repository, std::move(claim), &options, progress).Run();
+}
+
+absl::Status CancelPromotion(ClusterLink* cluster, Repository* repository,
+                             const StandbyOptions& options, Progress* progress) {
+  ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
+  return Promoter(cluster, repository, std::move(claim), &options, progress).Cancel();
 }
 
 }  // namespace tikv::client

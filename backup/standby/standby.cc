@@ -69,7 +69,10 @@ class Follower {
       attempt_ = run_.standby().attempt;
       token_ = 0;
     }
-    if (state().phase == RestorePhase::kPromoting) return absl::OkStatus();
+    const bool promoting = state().phase == RestorePhase::kPromoting;
+    if (!std::exchange(awaits_promotion_, promoting) && promoting)
+      progress_.Note("pausing for a promotion; if that is interrupted, repeat it or add --cancel");
+    if (promoting) return absl::OkStatus();
     if (token_ != 0)
       return state().token == token_ ? KeepUp() : Aborted("another run has taken over");
     return state().follows() ? Resume() : Load(/*clear=*/false);
@@ -197,6 +200,7 @@ class Follower {
   uint64_t token_ = 0;   // Of the claim, if this run has acquired it,
   std::string attempt_;  // and the last attempt at a promotion before that.
   bool has_followed_ = false;
+  bool awaits_promotion_ = false;
   MonotonicTime upkeep_at_;
   uint64_t upkeep_position_ = 0;
 };

@@ -36,6 +36,11 @@ absl::Status FollowLog(ClusterLink* cluster, Repository* repository, const Stand
 absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* repository,
                                             const StandbyOptions& options, Progress* progress);
 
+// Gives the standby back to FollowLog after a promotion that was interrupted, or is under way.
+// FailedPrecondition if that is already decided.
+absl::Status CancelPromotion(ClusterLink* cluster, Repository* repository,
+                             const StandbyOptions& options, Progress* progress);
+
 // Writes the log whenever the cluster is the primary, and follows it whenever the cluster has
 // handed over.  Returns only with an error.
 absl::Status Replicate(ClusterLink* cluster, Repository* repository, const FollowOptions& options,

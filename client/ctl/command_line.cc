@@ -19,12 +19,6 @@ absl::Status NoPd(const std::string& pd, const absl::Status& cause) {
                      Message(cause));
 }
 
-std::chrono::milliseconds MillisecondsOf(double seconds) {
-  constexpr double kYear = 365 * 24 * 3600;
-  return std::chrono::milliseconds(
-      seconds > 0 ? static_cast<int64_t>(std::min(seconds, kYear) * 1000) : 0);
-}
-
 }  // namespace
 
 ApiVersion Common::api() const {
@@ -32,10 +26,14 @@ ApiVersion Common::api() const {
   return api_version == "v1ttl" ? ApiVersion::kV1Ttl : ApiVersion::kV1;
 }
 
-std::chrono::milliseconds Common::timeout() const { return MillisecondsOf(timeout_seconds); }
+std::chrono::milliseconds Common::timeout() const {
+  constexpr double kYear = 365 * 24 * 3600;
+  const double seconds = timeout_seconds > 0 ? std::min(timeout_seconds, kYear) : 0;
+  return std::chrono::milliseconds(static_cast<int64_t>(seconds * 1000));
+}
 
 std::chrono::milliseconds Common::connect_timeout() const {
-  if (connect_timeout_seconds > 0) return MillisecondsOf(connect_timeout_seconds);
+  if (connect_timeout_seconds > 0) return std::chrono::seconds(connect_timeout_seconds);
   constexpr std::chrono::milliseconds kShortest{3'000};
   const bool local = std::ranges::all_of(Endpoints(), [](const std::string& endpoint) {
     const std::string address = rpc::WithoutScheme(endpoint);

@@ -22,7 +22,7 @@ struct Common {
   std::string api_version = "v1";
   double timeout_seconds = 10;
   bool timeout_given = false;
-  double connect_timeout_seconds = 0;  // 0 unless it is given.
+  int connect_timeout_seconds = 0;  // Of the commands that move backups; 0 unless it is given.
   std::string ca, cert, key;
 
   bool json() const { return output == "json"; }

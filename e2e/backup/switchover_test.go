@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,6 +108,8 @@ func TestSwitchoverCarriesEveryKindOfData(t *testing.T) {
 	p.writers[p.primary].kill()
 	p.primary.ctl("txn", "put", "--keyspace=back", "key", "lost")
 	p.primary.ctl("access", "grant", "lost", "--keyspace=back")
+	_, err := p.primary.etcd().Put(p.primary.ctx, "/app/lost", "1")
+	must(t, err)
 	contains(t, p.standby.ctl("standby", "promote", url, "--accept-loss"), "are lost")
 	p.primary, p.standby = p.standby, p.primary
 	check("back")
@@ -117,6 +120,9 @@ func TestSwitchoverCarriesEveryKindOfData(t *testing.T) {
 	check("later")
 	contains(t, p.primary.ctl("txn", "get", "--keyspace=back", "key"), "back")
 	require.NotContains(t, p.primary.ctl("access", "status"), "lost")
+	lost, err := p.primary.etcd().Get(p.primary.ctx, "/app/lost")
+	must(t, err)
+	require.Empty(t, lost.Kvs)
 
 	// The next keyspace of the new primary would get the id of this one.
 	p.writers[p.primary] = p.primary.followInto(url)
@@ -127,6 +133,51 @@ func TestSwitchoverCarriesEveryKindOfData(t *testing.T) {
 	p.standby.ctl("standby", "promote", url, "--accept-loss")
 	p.primary.refuses("nothing was deleted", "standby", "follow", url, "--reload")
 	check("lost")
+}
+
+func TestStandbyFollowsTheGCLifetimeUnlessItHasItsOwn(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("gc", "lifetime", "1h")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	change := func(lifetime string) (standbys string) {
+		p.primary.ctl("gc", "lifetime", lifetime)
+		p.switchOver() // Its last piece has the settings.
+		p.catchUp()
+		var config struct{ GC struct{ Lifetime string } }
+		must(t, p.primary.Admin("GET", "/pd/api/v1/config", "", &config))
+		return config.GC.Lifetime
+	}
+	require.Equal(t, "720h0m0s", change("720h"))
+	require.Equal(t, "2h0m0s", change("2h"))
+	p.standby.ctl("gc", "lifetime", "3h")
+	require.Equal(t, "3h0m0s", change("4h"))
+}
+
+func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	p.writers[first].kill()
+	// A run that gives up by itself, before it is killed, leaves nothing to cancel.
+	p.standby.await("an interrupted switchover", func() bool {
+		run := p.standby.launch(p.standby.command("standby", "switchover", url))
+		promoting := func() bool { return strings.Contains(p.standby.ctl("standby", "status"), "--cancel") }
+		p.standby.awaitWhile(run, "the promotion's start", promoting)
+		run.kill()
+		return promoting()
+	})
+	p.standby.refuses("has no log", "standby", "switchover", t.TempDir(), "--cancel")
+	contains(t, p.standby.ctl("standby", "switchover", url, "--cancel"), "stays a standby")
+	p.writers[first] = first.followInto(url)
+	first.ctl("txn", "put", "a", "2")
+	p.catchUp()
+	contains(t, p.standby.pairs(), "a 2")
+	p.switchOver()
+	p.primary.refuses("is decided", "standby", "switchover", url, "--cancel")
 }
 
 func TestReloadSparesADetachedPrimary(t *testing.T) {
@@ -226,4 +277,5 @@ func TestOneOfTwoPromotionsSucceedsADeadPrimary(t *testing.T) {
 		go func() { won <- s.command("standby", "promote", url).Run() == nil }()
 	}
 	require.NotEqual(t, <-won, <-won)
+	contains(t, single(t, allow(url)).ctl("restore", url), "was promoted and has taken this one's place")
 }

@@ -54,6 +54,7 @@ struct BackupCommand {
   bool detach = false;
   bool accept_loss = false;
   bool planned = false;
+  bool cancel = false;
   std::string max_pause = "10s";
 
   // restore

@@ -104,10 +104,14 @@ absl::StatusOr<std::string> RunStandbyStatus(const Common& common, const BackupC
                    ReadPosition(common, "standby", "the cluster is not a standby"));
   if (common.json()) return Indented(standby);
   if (MemberOf(standby, "timestamp") == "0") return "The standby is loading its first backup.\n";
-  return fmt::format("The standby has {}. It {}.\n", PositionText(standby),
+  return fmt::format("The standby has {}. It {}.\n{}", PositionText(standby),
                      MemberOf(standby, "readable") == true
                          ? "serves reads"
-                         : "serves no reads until the log advances");
+                         : "serves no reads until the log advances",
+                     MemberOf(standby, "promoting") == true
+                         ? "A promotion has begun. If it was interrupted, the standby stands still "
+                           "until you repeat it or add --cancel.\n"
+                         : "");
 }
 
 absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const BackupCommand& command) {
@@ -115,6 +119,10 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
   Workspace work;
   RETURN_IF_ERROR(work.Open(command));
   ASSIGN_OR_RETURN(const auto cluster, ConnectTo(common, command));
+  if (command.cancel) {
+    RETURN_IF_ERROR(CancelPromotion(cluster.get(), &*work.repository, options, &work.progress));
+    return common.json() ? Indented({{"promoting", false}}) : "The cluster stays a standby.\n";
+  }
   ASSIGN_OR_RETURN(const RestoreState state,
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));
   if (common.json()) return work.JsonOutput(RestoredJson(state));

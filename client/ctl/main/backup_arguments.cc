@@ -15,7 +15,7 @@ struct BackupVerb {
 
   BackupVerb(CLI::App* parent, const char* name, const char* help, Action action, Common* common,
              absl::Status* result)
-      : app(parent->add_subcommand(name, help)) {
+      : app(parent->add_subcommand(name, help)), global(common) {
     app->footer(kCommonFooter);
     app->callback(
         [action, common, result, command = c] { *result = Print(action(*common, *command)); });
@@ -62,6 +62,11 @@ struct BackupVerb {
                     "Bytes of files per second and store; 0: no limit")
         ->capture_default_str();
     AddRetry("2m");
+    // The operator uses the variable, which earlier releases ignore.
+    app->add_option("--connect-timeout", global->connect_timeout_seconds,
+                    "How long to wait for PD at the start, in seconds (default: --timeout)")
+        ->envname("TIKV_CTL_CONNECT_TIMEOUT")
+        ->check(CLI::Range(1, 86'400));
     app->add_flag_callback(
         "--no-send-credentials", [command = c] { command->send_credentials = false; },
         "The stores use their own S3 credentials");
@@ -82,6 +87,7 @@ struct BackupVerb {
     app->add_option("--max-pause", c->max_pause,
                     "The primary takes writes again rather than pause for longer")
         ->capture_default_str();
+    app->add_flag("--cancel", c->cancel, "Give up an interrupted promotion, and stay a standby");
   }
 
   void AddSource() const {
@@ -107,6 +113,7 @@ struct BackupVerb {
   }
 
   CLI::App* const app;
+  Common* const global;
   const std::shared_ptr<BackupCommand> c = std::make_shared<BackupCommand>();
 };
 
@@ -216,13 +223,15 @@ void AddStandby(CLI::App& app, Common* common, absl::Status* result) {
                            "The same, or take over with what the bucket has if the primary is gone",
                            RunStandbyPromote, common, result);
   promote.AddPromotion();
-  promote.app->add_flag(
-      "--detach", promote.c->detach,
-      "As it is, and let the primary's backups go on: for a drill, or a lost bucket");
+  promote.app
+      ->add_flag("--detach", promote.c->detach,
+                 "As it is, and let the primary's backups go on: for a drill, or a lost bucket")
+      ->excludes("--cancel");
   promote.app
       ->add_flag("--accept-loss", promote.c->accept_loss,
                  "Do not ask the primary, and lose what its log lacks")
-      ->excludes("--detach");
+      ->excludes("--detach")
+      ->excludes("--cancel");
 }
 
 void AddMigrate(CLI::App& app, Common* common, absl::Status* result) {

@@ -232,10 +232,6 @@ int Main(int argc, char** argv) {
   app.add_option("--timeout", common.timeout_seconds, "Timeout of each call, in seconds")
       ->each([&common](const std::string&) { common.timeout_given = true; })
       ->capture_default_str();
-  app.add_option("--connect-timeout", common.connect_timeout_seconds,
-                 "How long to wait for PD at the start, in seconds (default: --timeout)")
-      ->envname("TIKV_CTL_CONNECT_TIMEOUT")
-      ->check(CLI::PositiveNumber);
   app.add_option("--cacert", common.ca, "CA certificate (PEM); turns TLS on")
       ->envname("TIKV_CTL_CACERT");
   app.add_option("--cert", common.cert, "Client certificate (PEM)")->envname("TIKV_CTL_CERT");
