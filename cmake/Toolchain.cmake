@@ -110,7 +110,7 @@ if(TIKV_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # subobject-linkage: it takes sources that are compiled together for headers.
-  add_compile_options(-Wno-tsan -Wno-subobject-linkage -fdiagnostics-color=always ${TIKV_GCC_HEAP_FLAG})
+  add_compile_options(-Wno-tsan $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage> -fdiagnostics-color=always ${TIKV_GCC_HEAP_FLAG})
 else()
   add_compile_options(-Werror=thread-safety)
 endif()

@@ -11,3 +11,4 @@ set_target_properties(_native PROPERTIES SUFFIX .abi3.so INSTALL_RPATH $ORIGIN U
 target_link_libraries(_native PRIVATE libtikv)
 install(TARGETS _native libtikv DESTINATION tikvdb)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${SKBUILD_METADATA_DIR}/licenses)
+target_compile_options(_native PRIVATE -Wno-unused-function)  # Cython generates some.

@@ -8,6 +8,7 @@ import base64
 import inspect
 import json
 import sys
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 
 import tikvdb
@@ -17,7 +18,7 @@ EXPECTED = (tikvdb.RetryableError, tikvdb.DeadlineExceededError)
 
 
 async def value_of(result):
-    if inspect.isasyncgen(result):
+    if isinstance(result, AsyncIterator):
         return [item async for item in result]
     return await result if inspect.isawaitable(result) else result
 

@@ -1,4 +1,5 @@
 import asyncio
+import contextlib
 import inspect
 import os
 import time
@@ -55,6 +56,26 @@ def test_cancelling_a_task_releases_its_locks(run):
         with pytest.raises(tikvdb.CancelledError):
             await waiter.commit()
         await holder.rollback()
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_cancelling_rolls_back_even_if_the_call_has_just_ended(run, tikv_client, end):
+    async def scenario(db):
+        txn = await db.transaction(pessimistic=True)
+        await txn.lock(["a"])
+        task = asyncio.ensure_future(txn.get_for_update("b"))
+        await asyncio.sleep(0)
+        with pytest.raises(tikvdb.LockWaitTimeoutError):  # Blocks the loop until the task has its lock.
+            while True:
+                with tikv_client.transaction(pessimistic=True, lock_timeout=0.1) as other:
+                    other.lock(["b"])
+        task.cancel()
+        await asyncio.wait([task])
+        await db.run(lambda other: other.lock(["a", "b"]), pessimistic=True, timeout=15)
+        with pytest.raises(tikvdb.CancelledError) if end == "commit" else contextlib.nullcontext():
+            await getattr(txn, end)()
 
     run(scenario)
 

@@ -1,8 +1,11 @@
+import contextlib
 import datetime
 import gc
+import itertools
 import os
 import pickle
 import socket
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -265,3 +268,45 @@ def test_a_scan_goes_on_after_an_error(db, tikv_cluster, paused):
     with paused(tikv_cluster), pytest.raises(tikvdb.DeadlineExceededError):
         next(scan)
     assert list(scan) == [(b"k", b"1")]
+
+
+def test_threads_that_share_a_scan_get_every_pair_once(db):
+    rows = {b"%05d" % i: b"v" for i in range(3000)}
+    db.run(lambda txn: [txn.put(*row) for row in rows.items()])
+    scan, found = db.snapshot().scan(), []
+
+    def read():
+        while True:
+            with contextlib.suppress(tikvdb.InvalidStateError):
+                return found.extend(scan)
+
+    with ThreadPoolExecutor(2) as pool:
+        for reader in [pool.submit(read) for _ in range(2)]:
+            reader.result()
+    assert sorted(found) == list(rows.items())
+
+
+def test_an_interrupted_scan_never_ends_as_if_it_were_complete(db):
+    """Raises at each line of Python in turn, as the handler of a signal might."""
+    rows = [(b"%03d" % i, b"v") for i in range(100)]
+    db.run(lambda txn: [txn.put(*row) for row in rows])
+    snapshot = db.snapshot()
+    for interrupted_line in itertools.count():
+        scan, found, lines = snapshot.scan(), [], iter(range(interrupted_line))
+
+        def trace(*_, lines=lines):
+            if next(lines, None) is None:
+                raise KeyboardInterrupt
+            return trace
+
+        try:
+            sys.settrace(trace)
+            found.extend(scan)
+        except KeyboardInterrupt:
+            with pytest.raises(tikvdb.InvalidStateError, match="interrupted"):
+                next(scan)
+        else:
+            break
+        finally:
+            sys.settrace(None)
+    assert found == rows and interrupted_line > 20

@@ -1,6 +1,7 @@
 """Runs the Python in the README and the manual, as it is written."""
 
 import doctest
+import importlib.metadata
 import os
 import re
 import subprocess
@@ -53,6 +54,14 @@ def test_type_hints_reach_the_user(tmp_path):
         [sys.executable, "-m", "mypy", "--strict", "app.py"], cwd=tmp_path, text=True, capture_output=True
     )
     assert '"str"; expected "int"' in found.stdout and "Found 1 error" in found.stdout, found.stdout
+
+
+def test_the_wheel_has_the_licenses_of_its_libraries():
+    files = "\n".join(map(str, importlib.metadata.files("tikvdb")))
+    assert "licenses/NOTICE" in files
+    for library in ("libabsl", "libfmt", "libnghttp2", "libprotobuf", "libssl"):
+        assert f"tikvdb.libs/{library}" in files
+        assert re.search(rf"licenses/third-party/{library}.*/copyright", files), library
 
 
 def test_counter(db, recipes):

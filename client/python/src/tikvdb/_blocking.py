@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
-import itertools
 import math
 import time
 from collections import deque
@@ -46,11 +45,6 @@ def connect_raw(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) ->
     return RawClient(_native.connect(True, pd, **options).result())
 
 
-def _raising(error: BaseException) -> Iterator[Pair]:
-    yield from ()
-    raise error
-
-
 class _Reads(BaseReader):
     def get(self, key: Data, *, timeout: float | None = None) -> bytes | None:
         """The value of a key, or None if it has none."""
@@ -67,19 +61,15 @@ class _Reads(BaseReader):
 
         An empty `end` is no bound. The pairs are read in pages as you iterate, each within `timeout`.
         If a transaction writes a key that its scan has yet to reach, the scan raises InvalidStateError.
+        So does a scan that Ctrl-C has interrupted, or one that another thread is waiting in.
         """
-        return itertools.chain.from_iterable(self._pages(Pager(start, end, **options), timeout))
+        return _native.Scan(functools.partial(self._next_page, Pager(start, end, **options), timeout))
 
-    def _pages(self, pager: Pager, timeout: float | None) -> Iterator[Iterator[Pair]]:
+    def _next_page(self, pager: Pager, timeout: float | None) -> Iterator[Pair] | None:
+        if not pager.has_more():
+            return None
         self._begin_scan(pager)
-        while True:
-            try:
-                if not pager.has_more():
-                    return
-                page = pager.take(pager.request(self._reader, timeout))
-            except BaseException as error:  # Raised here, it would end the scan as if that were complete.
-                page = _raising(error)
-            yield page
+        return pager.take(pager.request(self._reader, timeout))
 
 
 class Snapshot(_Reads):

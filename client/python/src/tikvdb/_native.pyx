@@ -154,7 +154,7 @@ cdef class Future:
             while not (tikv_future_poll(self.future, 0) or self.poll(50)):
                 pass
         except BaseException:
-            tikv_future_cancel(self.future)
+            self.cancel()
             raise
         cdef tikv_code code = tikv_future_wait(self.future)
         if code != TIKV_OK:
@@ -166,6 +166,8 @@ cdef class Future:
 
     def cancel(self):
         tikv_future_cancel(self.future)
+        if isinstance(self.owner, Transaction):
+            (<Transaction>self.owner).abandon()
 
 
 cdef Future pending(owner, Reader read, tikv_future* call, uint32_t timeout_ms=0):
@@ -273,6 +275,47 @@ cdef class Queue:
     def take(self):
         cdef uint64_t[256] tags
         return [tags[i] for i in range(tikv_queue_take(self.queue, tags, 256))]
+
+
+@cython.final
+cdef class Scan:
+    """Joins the pages that a function returns, until that gives None.
+
+    It is compiled so that neither a signal nor another thread can come between a pair and its delivery.
+    """
+
+    cdef object next_page
+    cdef object page
+    cdef bint waiting
+    cdef bint interrupted
+
+    def __init__(self, next_page):
+        self.next_page, self.page = next_page, iter(())
+
+    def __iter__(self):
+        return self
+
+    def __next__(self):
+        while True:
+            pair = next(self.page, None)
+            if pair is not None:
+                return pair
+            if self.waiting:
+                raise errors.InvalidStateError("the scan is already being read")
+            if self.interrupted:
+                raise errors.InvalidStateError("the scan was interrupted; begin another after its last key")
+            self.waiting = True
+            try:
+                page = self.next_page()
+            except BaseException as error:
+                # A signal's handler can raise anywhere, also after the function has moved past a page.
+                self.interrupted = not isinstance(error, errors.Error)
+                raise
+            finally:
+                self.waiting = False
+            if page is None:
+                raise StopIteration
+            self.page = page
 
 
 # ---- clients ----
@@ -435,9 +478,21 @@ cdef class Owned:
 @cython.final
 cdef class Transaction(Owned):
     cdef tikv_txn* txn
+    cdef bint ending
+    cdef Future abandoned  # The rollback after a cancelled call.
 
     def __dealloc__(self):
         tikv_txn_destroy(self.txn)
+
+    cdef tikv_txn* usable(self) except NULL:
+        if self.abandoned is not None:
+            raise errors.CancelledError("a call was cancelled, which has rolled the transaction back")
+        return self.txn
+
+    cdef abandon(self):
+        """The library does that too, but not if the call has ended just before it was cancelled."""
+        if not self.ending:
+            self.abandoned = self.rollback()
 
     def timestamp(self):
         return tikv_txn_start_timestamp(self.txn)
@@ -445,50 +500,54 @@ cdef class Transaction(Owned):
     def get(self, key, timeout):
         key = to_bytes(key)
         cdef uint32_t ms = duration("timeout", timeout)
-        return pending(self, read_value, tikv_txn_get(self.txn, view(key)), ms)
+        return pending(self, read_value, tikv_txn_get(self.usable(), view(key)), ms)
 
     def get_many(self, keys, timeout):
         cdef Views views = Views(keys)
         cdef uint32_t ms = duration("timeout", timeout)
-        return pending(self, read_dict, tikv_txn_batch_get(self.txn, views.items, views.count), ms)
+        return pending(self, read_dict, tikv_txn_batch_get(self.usable(), views.items, views.count), ms)
 
     def scan(self, bounds, uint32_t limit, bint reverse, bint keys_only, timeout):
         cdef Views keys = Views(bounds)
         cdef uint32_t ms = duration("timeout", timeout)
-        call = tikv_txn_scan(self.txn, keys.as_range(), limit, scan_flags(reverse, keys_only))
+        call = tikv_txn_scan(self.usable(), keys.as_range(), limit, scan_flags(reverse, keys_only))
         return pending(self, read_page, call, ms)
 
     def get_for_update(self, key):
         key = to_bytes(key)
-        return pending(self, read_value, tikv_txn_get_for_update(self.txn, view(key)))
+        return pending(self, read_value, tikv_txn_get_for_update(self.usable(), view(key)))
 
     def get_many_for_update(self, keys):
         cdef Views views = Views(keys)
-        return pending(self, read_dict, tikv_txn_batch_get_for_update(self.txn, views.items, views.count))
+        return pending(self, read_dict, tikv_txn_batch_get_for_update(self.usable(), views.items, views.count))
 
     def lock(self, keys):
         cdef Views views = Views(keys)
-        return pending(self, read_nothing, tikv_txn_lock(self.txn, views.items, views.count))
+        return pending(self, read_nothing, tikv_txn_lock(self.usable(), views.items, views.count))
 
     def put(self, key, value):
         key = to_bytes(key)
         value = to_bytes(value)
-        check(tikv_txn_put(self.txn, view(key), view(value)))
+        check(tikv_txn_put(self.usable(), view(key), view(value)))
 
     def insert(self, key, value):
         key = to_bytes(key)
         value = to_bytes(value)
-        check(tikv_txn_insert(self.txn, view(key), view(value)))
+        check(tikv_txn_insert(self.usable(), view(key), view(value)))
 
     def delete(self, key):
         key = to_bytes(key)
-        check(tikv_txn_delete(self.txn, view(key)))
+        check(tikv_txn_delete(self.usable(), view(key)))
 
     def commit(self):
-        return pending(self, read_number, tikv_txn_commit(self.txn))
+        self.ending = True
+        return pending(self, read_number, tikv_txn_commit(self.usable()))
 
     def rollback(self):
-        return pending(self, read_nothing, tikv_txn_rollback(self.txn))
+        if self.abandoned is not None:
+            return self.abandoned
+        self.ending = True
+        return pending(self.owner, read_nothing, tikv_txn_rollback(self.txn))
 
 
 @cython.final
