@@ -51,13 +51,15 @@ class CsvReader final : public RowReader {
 
   absl::StatusOr<std::optional<KeyValue>> Next() override {
     if (line_ == 0 && !options_.no_header) RETURN_IF_ERROR(FindHeader());
+    while (file_->line() + 1 < options_.from_line) {
+      const absl::StatusOr<bool> skipped = SkipRecord();
+      RETURN_IF_ERROR(Annotate(skipped.status(), "--from-line cannot find the end of this row"));
+      if (!*skipped) return std::nullopt;
+    }
     for (;;) {
-      absl::StatusOr<Fields> record = NextRecord();
-      if (file_->IsBefore(options_.from_line)) continue;
-      ASSIGN_OR_RETURN(const Fields fields, std::move(record));
+      ASSIGN_OR_RETURN(const Fields fields, NextRecord());
       if (fields.empty()) return std::nullopt;
-      if (line_ >= options_.from_line && !std::ranges::all_of(fields, IsBlank))
-        return RowOf(fields);
+      if (!std::ranges::all_of(fields, IsBlank)) return RowOf(fields);
     }
   }
   uint64_t line() const override { return line_; }
@@ -87,7 +89,7 @@ class CsvReader final : public RowReader {
 
   bool ReadHeader(std::string_view text, char delimiter) {
     CsvRecord record(delimiter);
-    if (!record.Add(text).value_or(false)) return false;
+    if (!record.Add(text).value_or(false) || !record.fault().ok()) return false;
     std::vector<std::string> names;
     for (const CsvRecord::Field& field : record.fields()) names.push_back(ColumnName(field.text));
     const auto index_of = [&](const std::string& name) {
@@ -123,8 +125,29 @@ class CsvReader final : public RowReader {
         return InvalidArgument(
             "a byte order mark shows that another file begins here; import the files one by one");
       ASSIGN_OR_RETURN(complete, record.Add(text));
+      RETURN_IF_ERROR(record.fault());
     }
     return std::move(record.fields());
+  }
+
+  // Follows the quotes even through faults, or lines within a value would be taken for rows.  False
+  // at the end.
+  absl::StatusOr<bool> SkipRecord() {
+    line_ = file_->line() + 1;
+    CsvRecord record(layout_.delimiter);
+    for (bool complete = false; !complete;) {
+      const absl::StatusOr<std::string_view> line = file_->NextLine();
+      const std::string_view text = line.value_or(file_->refused_line());
+      if (text.empty()) {
+        RETURN_IF_ERROR(line.status());
+        if (record.fields().empty()) return false;
+        return InvalidArgument("a quote is not closed");
+      }
+      ASSIGN_OR_RETURN(complete, record.Add(text));
+      // A stray quote has probably joined several rows, of which some are wanted.
+      if (file_->line() >= options_.from_line) RETURN_IF_ERROR(record.fault());
+    }
+    return true;
   }
 
   absl::Status CheckShape(const Fields& fields) const {

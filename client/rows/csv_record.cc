@@ -35,9 +35,9 @@ absl::StatusOr<bool> CsvRecord::Add(std::string_view line) {
     if (!fields_.back().quoted) {
       fields_.back().text = bare;
     } else if (!Unpadded(bare).empty()) {
-      return InvalidArgument(
+      fault_.Update(InvalidArgument(
           "field {} goes on after its closing quote; write a quote inside quotes twice",
-          fields_.size());
+          fields_.size()));
     }
     if (end == line.npos) return true;
     line.remove_prefix(end + 1);

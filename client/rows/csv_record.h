@@ -24,7 +24,10 @@ class CsvRecord {
   explicit CsvRecord(char delimiter) : delimiter_(delimiter) {}
 
   // `line` includes its end.  Returns false if a quoted field goes on in the next.
+  // An error leaves the record's end unknown.
   absl::StatusOr<bool> Add(std::string_view line);
+  // The first fault that Add could read past.
+  const absl::Status& fault() const { return fault_; }
   std::vector<Field>& fields() { return fields_; }
 
  private:
@@ -32,6 +35,7 @@ class CsvRecord {
 
   const char delimiter_;
   std::vector<Field> fields_;
+  absl::Status fault_;
   bool in_quotes_ = false;
   size_t bytes_ = 0;
 };

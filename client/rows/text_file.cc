@@ -20,6 +20,7 @@ TextFile::~TextFile() {
 
 absl::StatusOr<std::string_view> TextFile::NextLine() {
   ++line_;
+  refused_line_ = {};
   std::string_view line;
   size_t size = 0;
   for (;;) {
@@ -35,8 +36,9 @@ absl::StatusOr<std::string_view> TextFile::NextLine() {
   next_ += line.size();
   if (!line.empty()) ++passed_;
   if (line_ == 1 && line.starts_with(kByteOrderMark)) line.remove_prefix(kByteOrderMark.size());
-  if (!IsUtf8(line) || line.find('\0') != line.npos) return WrongEncoding();
-  return line;
+  if (IsUtf8(line) && line.find('\0') == line.npos) return line;
+  refused_line_ = line;
+  return WrongEncoding();
 }
 
 absl::Status TextFile::ReadMore() {

@@ -31,6 +31,8 @@ class TextFile {
   absl::StatusOr<std::string_view> NextLine();
   // Of the line that was last asked for, from 1.
   uint64_t line() const { return line_; }
+  // The bytes of that line, if NextLine has refused them as no text, and else nothing.
+  std::string_view refused_line() const { return refused_line_; }
   // Whether that line was read to its end, even if it was no text, and comes before `line`.
   bool IsBefore(uint64_t line) const { return passed_ == line_ && line_ < line; }
 
@@ -47,6 +49,7 @@ class TextFile {
   bool ended_ = false;
   std::string undecoded_;
   std::string text_;
+  std::string_view refused_line_;
   size_t next_ = 0;  // In `text_`.
   uint64_t line_ = 0;
   uint64_t passed_ = 0;  // Lines that were read to their ends.

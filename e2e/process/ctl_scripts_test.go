@@ -42,6 +42,8 @@ func TestCtlInScripts(t *testing.T) {
 			{`kv scan | wc -l`, 0, "100\n", "more keys follow"},
 			{`kv scan --limit 149 | wc -l`, 0, "149\n", "more keys follow"},
 			{`kv scan --limit 150 | wc -l; kv scan --all --reverse | wc -l`, 0, "150\n150\n", ""},
+			// A script of 0.2.0 that captures both streams gets only the rows that it has asked for.
+			{`kv scan --limit 3 2>&1 | wc -l; kv scan 2>&1 | wc -l`, 0, "3\n101\n", ""},
 			{`kv count --prefix n/1; kv count n/003 n/005 -o json`, 0, "51\n" + `{"count":2}` + "\n", ""},
 
 			{`head -c 300000 /dev/urandom | tee blob | kv put b --value-file -; kv get b --exact | cmp - blob`, 0, "ok\n", ""},
@@ -54,6 +56,9 @@ func TestCtlInScripts(t *testing.T) {
 			{`echo old >out; (trap '' XFSZ; ulimit -f 8; kv export out) || cat out*`, 0, "old\n", "too large"},
 			{`(ulimit -c 0 -f 8; kv export out) || ls out*`, 0, "out\n", ""},
 			{`kv export out.tsv`, 1, "", "does not write TSV"},
+			{`kv export out.csv.gz`, 1, "", "does not compress"},
+			{`kv export --prefix n/001 /dev/stdout >>out; kv export --prefix n/002 /dev/fd/3 3>>out; cut -c -12 out`, 0,
+				"exported 1 rows\nold\n" + `{"key":"n/00` + "\n" + `{"key":"n/00` + "\n", ""},
 
 			{`kv put user/josé '"é"'; kv get user/josé --exact -o json`, 0, "ok\n" + `{"key":"user/josé","value":"\"é\""}` + "\n", ""},
 			{`kv delete "$(kv scan --prefix user/ --keys-only)"`, 1, "", "--escaped"},
@@ -64,6 +69,10 @@ func TestCtlInScripts(t *testing.T) {
 			{`kv cas dash 1 --expect -; kv cas dash 2 --absent --detailed-exit-codes`, 3, "swapped\n", `holds "1"`},
 			{`kv get absent --detailed-exit-codes`, 3, "", "does not exist"},
 			{`"$CTL" txn get b --at 1798000000`, 2, "", "not a timestamp"},
+			{`"$CTL" txn put at 1; "$CTL" txn get at --at 1h --detailed-exit-codes`, 3, "ok\n", "does not exist"},
+			{`"$CTL" txn get at --at "$(date -u -d '1 hour ago' +%FT%TZ)" --detailed-exit-codes`, 3, "", "does not exist"},
+			{`"$CTL" txn delete at; : >ca.pem; kv get b --cacert ca.pem`, 1, "ok\n", "ca.pem"},
+			{`kv get b --cacert missing.pem`, 1, "", "missing.pem"},
 
 			{`printf 'key;value\r\ni/1;a\r\ni/2\r\ni/3;c\r\n' >rows.csv; kv import rows.csv --dry-run`, 1, "", "rows.csv, line 3"},
 			{`kv count --prefix i/; kv import rows.csv`, 1, "0\n", "The 1 rows before that line were written"},
@@ -72,6 +81,10 @@ func TestCtlInScripts(t *testing.T) {
 			{`printf 'j/1,a\nj/%09000d,b\nj/3,c\n' 2 | kv import - --no-header`, 1, "", "line 2: "},
 			{`printf 'j/1\n\377\n"j"x,2\nj/4,d\n' | kv import - --no-header --from-line 4`, 0, "imported 1 rows\n", ""},
 			{`printf 'bad\n{"key":"j/5","value":"e"}' | kv import - --from-line 2`, 0, "imported 1 rows\n", ""},
+			// The lines within a bad row's value are no rows.
+			{`printf 'k/1,"\351\nk/2,b\n"\n"k"3,"\nk/4,d\n"\nk/5,e\n' >bad.csv; kv import bad.csv --no-header --from-line 2`, 1, "", "line 4: field 1"},
+			{`kv import bad.csv --no-header --from-line 7; kv scan --prefix k/ --keys-only`, 0, "imported 1 rows\nk/5\n", ""},
+			{`printf 'k/6,"f\nk/7,g\n' | kv import - --no-header --from-line 2`, 1, "", "line 1: --from-line cannot find the end"},
 			{`kv import rows.csv --from-line 30`, 1, "", "only 4 lines"},
 			{`kv import /dev/null`, 0, "imported 0 rows\n", "no rows"},
 			{`printf 'j/6,a\n,b\n' | "$CTL" txn import - --no-header --dry-run`, 1, "", "line 2: a key must not be empty"},

@@ -15,6 +15,11 @@ namespace {
 
 int LeaveOpen(std::FILE*) { return 0; }
 
+bool NamesDescriptor(std::string_view path) {
+  return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
+         path.starts_with("/proc/self/fd/");
+}
+
 // For one file in a process.  Once that has its name, there is nothing left to remove.
 void RemoveOnSignal(const std::string& path) {
   static char doomed[PATH_MAX];
@@ -39,25 +44,32 @@ absl::StatusOr<OpenFile> OpenInput(const std::string& path) {
   return file;
 }
 
+bool IsStandardOutput(const std::string& path) {
+  struct stat named {
+  }, output{};
+  return path == "-" || (stat(path.c_str(), &named) == 0 && fstat(STDOUT_FILENO, &output) == 0 &&
+                         named.st_dev == output.st_dev && named.st_ino == output.st_ino);
+}
+
 OutputFile::~OutputFile() {
   if (!partial_.empty()) std::remove(partial_.c_str());
 }
 
 absl::Status OutputFile::Open() {
-  if (path_ == "-") {
+  if (IsStandardOutput(path_)) {
     file_ = OpenFile(stdout, LeaveOpen);
     return absl::OkStatus();
   }
   struct stat old {};
   const bool exists = stat(path_.c_str(), &old) == 0;
-  if (!exists || S_ISREG(old.st_mode)) {
+  if (!NamesDescriptor(path_) && (!exists || S_ISREG(old.st_mode))) {
     std::error_code error;
     if (const auto target = std::filesystem::canonical(path_, error); !error) path_ = target;
     partial_ = fmt::format("{}.partial-{}", path_, getpid());
     RemoveOnSignal(partial_);
   }
   file_ = OpenFile(
-      partial_.empty() ? std::fopen(path_.c_str(), "we") : std::fopen(partial_.c_str(), "wxe"),
+      partial_.empty() ? std::fopen(path_.c_str(), "ae") : std::fopen(partial_.c_str(), "wxe"),
       std::fclose);
   if (file_ == nullptr) return Failure();
   if (exists && !partial_.empty() && fchmod(fileno(file_.get()), old.st_mode & 0777) != 0)

@@ -16,7 +16,11 @@ using OpenFile = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 // "-" is standard input.
 absl::StatusOr<OpenFile> OpenInput(const std::string& path);
 
-// A regular file gets its name only when it is complete.  "-" is standard output.
+// "-", or another name of that file, such as /dev/stdout.
+bool IsStandardOutput(const std::string& path);
+
+// A regular file gets its name only when it is complete.  One that the shell has opened is only
+// appended to.
 class OutputFile {
  public:
   explicit OutputFile(std::string path) : path_(std::move(path)) {}

@@ -97,7 +97,7 @@ absl::StatusOr<uint64_t> ExportRows(KeyStore* store, const DataCommand& c) {
   ASSIGN_OR_RETURN(const ScanOptions range, c.Range());
   OutputFile output(c.file);
   RETURN_IF_ERROR(output.Open());
-  const bool csv = IsCsv(c), quiet = c.file == "-" && ErrorsMixWithOutput();
+  const bool csv = IsCsv(c), quiet = IsStandardOutput(c.file) && ErrorsMixWithOutput();
   if (csv) RETURN_IF_ERROR(output.Write(kCsvHeader));
   RowCounter counter("exported");
   const auto write = [&](const KeyStore::Page& page) {
@@ -124,8 +124,12 @@ absl::Status PrintTotal(const DataCommand& c, std::string_view verb, uint64_t ro
 absl::Status RunExport(KeyStore* store, const DataCommand& c) {
   if (c.format.empty() && absl::EndsWithIgnoreCase(c.file, ".tsv"))
     return InvalidArgument("export does not write TSV; name the file .csv or .jsonl");
+  for (const char* suffix : {".gz", ".zst", ".xz", ".bz2", ".zip"}) {
+    if (absl::EndsWithIgnoreCase(c.file, suffix))
+      return InvalidArgument("export does not compress; leave the file out, and pipe the output");
+  }
   ASSIGN_OR_RETURN(const uint64_t rows, ExportRows(store, c));
-  return c.file == "-" ? absl::OkStatus() : PrintTotal(c, "exported", rows);
+  return IsStandardOutput(c.file) ? absl::OkStatus() : PrintTotal(c, "exported", rows);
 }
 
 absl::Status RunImport(KeyStore* store, const DataCommand& c) {
