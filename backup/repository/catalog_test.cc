@@ -97,6 +97,13 @@ TEST_F(CatalogTest, AFullBackupOutlivesIncrementsThatOvertookIt) {
   EXPECT_EQ(Expired({.keep_last = 2}), "a2 a1 a ") << "only b1 has the times from c to d";
 }
 
+TEST_F(CatalogTest, AChainStaysWhileOneOfItsIncrementsRuns) {
+  Add("a3", 45, "a2");
+  catalog_.complete.at("a3").base = catalog_.complete.at("a").Id();
+  catalog_.unfinished.insert(catalog_.complete.extract("a3"));
+  EXPECT_EQ(Expired({}), "");
+}
+
 TEST_F(CatalogTest, AnInterruptedRemovalIsFinished) {
   Add("a3", 40, "a2");
   catalog_.unfinished.insert(catalog_.complete.extract("a3"));

@@ -267,3 +267,37 @@ func TestContinuousBackupUpkeep(t *testing.T) {
 	must(t, os.Truncate(pieces[len(pieces)-1], 40))
 	target.refuses("truncated or altered", "backup", "verify", url, key)
 }
+
+// The chain holds GC at its latest backup, so the writer must make another for GC to go on.
+func TestContinuousBackupLetsGCPassWhatItHas(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source := single(t, allow(url)+quickFeed)
+	source.ctl("txn", "put", "a", "1")
+	writer := source.followInto(url)
+	logged := source.awaitLog(writer)
+	source.awaitWhile(writer, "GC to pass the first backup", func() bool {
+		source.command("gc", "run", "--to", "0s", "--force").Run()
+		return source.safePoint() >= logged
+	})
+}
+
+// TiDB creates a resource group in PD, and then commits it to its schema.
+func TestRestoreToATimeHasTheResourceGroupsOfThatTime(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source := single(t, allow(url)+quickFeed)
+	source.ctl("txn", "put", "a", "1")
+	writer := source.followInto(url)
+	must(t, source.Admin("POST", groupRoute, `{"name": "reports", "mode": 1, "r_u_settings": {"r_u": {"settings": {"fill_rate": 9}}}}`, nil))
+	source.ctl("txn", "put", "schema", "reports")
+	at := source.timeNow()
+	source.awaitLog(writer)
+
+	target := single(t, allow(url))
+	target.ctl("restore", url, "--time", at)
+	contains(t, target.pairs(), "schema reports")
+	var groups any
+	must(t, target.Admin("GET", groupRoute+"s", "", &groups))
+	contains(t, fmt.Sprint(groups), "reports")
+}

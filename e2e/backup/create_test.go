@@ -195,3 +195,18 @@ func TestPruneFollowsNoLink(t *testing.T) {
 		t.Errorf("left: %v", left)
 	}
 }
+
+// A job's pod may start before its network is there.
+func TestBackupWaitsForALatePD(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "a", "1")
+	s.PDs[0].Kill()
+	command := s.command("backup", "create", url)
+	command.Env = append(command.Env, "TIKV_CTL_CONNECT_TIMEOUT=300")
+	job := s.launch(command)
+	s.refuses("no PD at", "backup", "create", url, "--timeout=5") // Outlasts the default.
+	must(t, s.StartStopped(s.ctx))
+	contains(t, job.output(), "is complete")
+}

@@ -1,11 +1,13 @@
 package backup
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -111,6 +113,40 @@ func TestMigrateRepairsRangeDeletion(t *testing.T) {
 	must(t, table.DeleteRange(source.ctx, 10, 20))
 	contains(t, target.ctl(migration(source, target, "--finish")...), "ranges again")
 	target.holds(table, target.txn())
+}
+
+func TestMigrateCopiesEtcdKeys(t *testing.T) {
+	t.Parallel()
+	source, target := startMigration(t, kvrpcpb.APIVersion_V1, upstream.Options{})
+	source.ctl("txn", "put", "a", "1")
+	_, err := source.etcd().Put(source.ctx, "/app/config", "precious")
+	must(t, err)
+	target.ctl(migration(source, target, "--finish")...)
+	found, err := target.etcd().Get(target.ctx, "/app/config")
+	must(t, err)
+	contains(t, fmt.Sprint(found.Kvs), "precious")
+}
+
+// More keys expire than the writer adds, so the source shrinks while it is copied.
+func TestMigrateNoticesAWriterAmongExpiringKeys(t *testing.T) {
+	t.Parallel()
+	source, target := startMigration(t, kvrpcpb.APIVersion_V1TTL, upstream.Options{})
+	client := source.raw()
+	for client.TTLSeconds = 60; client.TTLSeconds > 0; client.TTLSeconds-- {
+		sessions := dataset.NewTable(fmt.Sprint("sessions", client.TTLSeconds), client, 50, dataset.Mixed)
+		must(t, sessions.Put(source.ctx, dataset.Span(0, sessions.Len())))
+	}
+	writing, stop := context.WithCancel(source.ctx)
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for i, pace := 0, time.Tick(100*time.Millisecond); writing.Err() == nil; i++ {
+			client.KV.Put(writing, fmt.Append(nil, "order", i), []byte("paid"))
+			<-pace
+		}
+	})
+	target.refuses("clients still write raw keys", migration(source, target, "--finish", "--rate-limit", "2MiB")...)
 }
 
 // Writers may run between two attempts, so the second must not use the raw copy of the first.

@@ -181,6 +181,16 @@ TEST_F(ImporterTest, WritesCommittedVersions) {
   EXPECT_TRUE(Ingest({meta}).has_stale_command());
 }
 
+// Change feeds leave out the rows that Lightning marks with this.
+TEST_F(ImporterTest, VersionsKeepTheSourceOfTheirRequest) {
+  constexpr uint64_t kLightning = 1 << 16;
+  ASSERT_EQ(Ingest({Stage(BatchOf({"c"}), kLightning).value()}).message(), "");
+  WriteRecord expected;
+  expected.start_ts = kImportTs;
+  expected.txn_source = kLightning;
+  EXPECT_EQ(Version(engine::Cf::kWrite, "c"), expected.Encode());
+}
+
 TEST_F(ImporterTest, PdLearnsOfTheRangeBeforeAndAfter) {
   const SSTMeta meta = Stage(BatchOf({"c", "d"})).value();
   pd_writes_left_ = 0;
