@@ -65,6 +65,15 @@ absl::StatusOr<bool> PdItems::Swap(std::string_view name, const std::string& exp
                                    const std::map<std::string_view, std::string>& also) {
   etcdserverpb::TxnRequest txn = ItemWrite(name, value);
   for (const auto& [other, text] : also) txn.MergeFrom(ItemWrite(other, text));
+  ASSIGN_OR_RETURN(const bool committed, CommitIf(name, expected, std::move(txn)));
+  if (committed) return true;
+  ASSIGN_OR_RETURN(const std::string now,
+                   Read(name));  // An earlier attempt may have succeeded.
+  return now == value;
+}
+
+absl::StatusOr<bool> PdItems::CommitIf(std::string_view name, const std::string& expected,
+                                       etcdserverpb::TxnRequest txn) {
   etcdserverpb::Compare* compare = txn.add_compare();
   compare->set_key(ItemKey(name));
   compare->set_target(expected.empty() ? etcdserverpb::Compare::VERSION
@@ -72,10 +81,7 @@ absl::StatusOr<bool> PdItems::Swap(std::string_view name, const std::string& exp
   expected.empty() ? compare->set_version(0) : compare->set_value(expected);
   ASSIGN_OR_RETURN(const auto outcome,
                    cluster_.CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
-  if (outcome.succeeded()) return true;
-  ASSIGN_OR_RETURN(const std::string now,
-                   Read(name));  // An earlier attempt may have succeeded.
-  return now == value;
+  return outcome.succeeded();
 }
 
 }  // namespace tikv::client

@@ -7,6 +7,10 @@
 #include <string>
 #include <string_view>
 
+namespace etcdserverpb {
+class TxnRequest;
+}
+
 namespace tikv::client {
 
 class ClusterLink;
@@ -23,6 +27,9 @@ class PdItems {
   absl::StatusOr<bool> Swap(std::string_view name, const std::string& expected,
                             const std::string& value,
                             const std::map<std::string_view, std::string>& also = {});
+  // Commits `txn` only if the item is as `expected`, and says whether it was.
+  absl::StatusOr<bool> CommitIf(std::string_view name, const std::string& expected,
+                                etcdserverpb::TxnRequest txn);
   // By their names within the folder, which ends with a slash.
   absl::StatusOr<std::map<std::string, std::string>> ReadFolder(std::string_view folder);
   // The same for any of PD's etcd keys.

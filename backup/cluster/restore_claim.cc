@@ -3,6 +3,7 @@
 #include "backup/repository/details.h"
 #include "backup/repository/manifest.h"
 #include "lib/base/status.h"
+#include "proto/etcdserverpb.pb.h"
 #include "protocol/backup.h"
 
 namespace tikv::client {
@@ -46,6 +47,11 @@ absl::Status RestoreClaim::Save(std::map<std::string_view, std::string> also) {
   if (!swapped) return TakenOver();
   stored_ = std::move(text);
   return absl::OkStatus();
+}
+
+absl::Status RestoreClaim::CommitEtcd(const etcdserverpb::TxnRequest& txn) const {
+  ASSIGN_OR_RETURN(const bool committed, cluster_->items().CommitIf(Item(), stored_, txn));
+  return committed ? absl::OkStatus() : TakenOver();
 }
 
 absl::Status RestoreClaim::Acquire(const RestoreState& job,

@@ -35,9 +35,10 @@ class RestoreClaim {
   // A job of the whole cluster brings its new `history`.  One in kClearing replaces all that is
   // there. If state().sealed() afterwards, only Finish is left to do.
   absl::Status Acquire(const RestoreState& job, absl::FunctionRef<absl::Status()> check_empty);
-  // Both give Aborted if another run has taken over.
+  // These give Aborted if another run has taken over.
   absl::Status Check() const;
   absl::Status Save(std::map<std::string_view, std::string> also = {});
+  absl::Status CommitEtcd(const etcdserverpb::TxnRequest& txn) const;
   // FailedPrecondition if there was a recovery since the job began.
   absl::Status CheckHistory();
   // Lets clients in, and begins that epoch unless it is "".

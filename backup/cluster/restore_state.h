@@ -60,6 +60,7 @@ struct StandbyState {
   // the standby is promoted with --detach.
   std::string attempt = {};
   uint64_t attempt_generation = 0;
+  bool detaching = false;  // A promotion with --detach has begun to load etcd keys: no way back.
 };
 
 // A plain value.

@@ -254,7 +254,8 @@ class RestoreRun {
     RETURN_IF_ERROR(AnnounceTransactions());
     // Settings come first, so that the data is loaded where it belongs, and is protected even if
     // the restore is given up.
-    RETURN_IF_ERROR(options_.standby ? FollowSettings() : settings_.Fill(&cluster_, &progress_));
+    RETURN_IF_ERROR(options_.standby ? FollowSettings()
+                                     : settings_.Fill(&cluster_, claim_, &progress_));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
     std::erase_if(changes_,

@@ -1,6 +1,7 @@
 #include "backup/settings/etcd_keys.h"
 
 #include "lib/base/bytes.h"
+#include "lib/base/check.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/reserved_keys.h"
 
@@ -18,7 +19,7 @@ RangeSet ApplicationRanges() {
 }
 
 // Within etcd's limits for one transaction.
-absl::Status CommitInBatches(ClusterLink* cluster,
+absl::Status CommitInBatches(ClusterLink* cluster, const RestoreClaim* claim,
                              const std::vector<etcdserverpb::RequestOp>& ops) {
   constexpr int kMaxOps = 64;
   constexpr size_t kMaxBytes = 512 << 10;
@@ -29,7 +30,10 @@ absl::Status CommitInBatches(ClusterLink* cluster,
     } while (op != ops.end() && txn.success_size() < kMaxOps &&
              txn.ByteSizeLong() + op->ByteSizeLong() < kMaxBytes);
     RETURN_IF_ERROR(
-        cluster->CallPdService<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn).status());
+        claim != nullptr
+            ? claim->CommitEtcd(txn)
+            : cluster->CallPdService<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn)
+                  .status());
   }
   return absl::OkStatus();
 }
@@ -63,7 +67,9 @@ absl::StatusOr<EtcdKeys> ReadEtcdKeys(ClusterLink* cluster) {
   return keys;
 }
 
-absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMerge merge) {
+absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMerge merge,
+                             const RestoreClaim* claim) {
+  CHECK(claim != nullptr || merge == EtcdMerge::kAddMissing);
   if (keys.empty() && merge != EtcdMerge::kMirror) return absl::OkStatus();
   ASSIGN_OR_RETURN(const EtcdKeys present, ReadEtcdKeys(cluster));
   const RangeSet allowed = ApplicationRanges();
@@ -81,7 +87,7 @@ absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMer
     if (merge == EtcdMerge::kMirror && !keys.contains(key))
       ops.emplace_back().mutable_request_delete_range()->set_key(key);
   }
-  return Annotate(CommitInBatches(cluster, ops), "cannot restore the etcd keys");
+  return Annotate(CommitInBatches(cluster, claim, ops), "cannot restore the etcd keys");
 }
 
 }  // namespace tikv::client

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "backup/cluster/cluster_link.h"
+#include "backup/cluster/restore_claim.h"
 
 namespace tikv::client {
 
@@ -20,6 +21,9 @@ enum class EtcdMerge {
   kOverwrite,
   kMirror,  // Also deletes all others.
 };
-absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMerge merge);
+// No fence guards these keys, so each write depends on `claim`: a run that has stalled must not
+// undo what clients have written since.  It may be null only for kAddMissing.
+absl::Status RestoreEtcdKeys(ClusterLink* cluster, const EtcdKeys& keys, EtcdMerge merge,
+                             const RestoreClaim* claim);
 
 }  // namespace tikv::client

@@ -85,12 +85,14 @@ RecordedSettings RecordedSettings::Of(const SettingsNote& note) {
           .access = AccessRecord::OfSettings(note.settings)};
 }
 
-absl::Status RecordedSettings::Fill(ClusterLink* cluster, Progress* progress) const {
+absl::Status RecordedSettings::Fill(ClusterLink* cluster, const RestoreClaim& claim,
+                                    Progress* progress) const {
+  RETURN_IF_ERROR(claim.Check());
   progress->Warn(warning);
   progress->Warn(PendingDeletionsWarning(keyspaces));
   RETURN_IF_ERROR(RestoreKeyspaces(cluster, keyspaces, progress));
   RETURN_IF_ERROR(AccessRestorer(cluster, progress).Add(access));
-  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kOverwrite));
+  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kOverwrite, &claim));
   return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
@@ -100,7 +102,7 @@ absl::Status RecordedSettings::AddTo(ClusterLink* cluster, Progress* progress) c
   progress->Warn(warning);
   ASSIGN_OR_RETURN(const Json present, AddMissingKeyspaces(cluster, keyspaces, progress));
   RETURN_IF_ERROR(restorer.Add(access));
-  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kAddMissing));
+  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kAddMissing, nullptr));
   return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, present), progress);
 }
 

@@ -26,7 +26,7 @@ struct RecordedSettings {
   static RecordedSettings Of(const SettingsNote& note);
 
   // For a cluster behind a fence.
-  absl::Status Fill(ClusterLink* cluster, Progress* progress) const;
+  absl::Status Fill(ClusterLink* cluster, const RestoreClaim& claim, Progress* progress) const;
   // For a cluster that serves.  Its keyspaces stay as they are.
   absl::Status AddTo(ClusterLink* cluster, Progress* progress) const;
   // For a standby, again and again.  Updates `state`, but does not save it.

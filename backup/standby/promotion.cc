@@ -48,7 +48,7 @@ class Promoter {
     if (state().phase != RestorePhase::kPromoting) return absl::OkStatus();
     RETURN_IF_ERROR(run_.CheckReadable());  // In another bucket, the attempt would look undecided.
     RETURN_IF_ERROR(run_.TakeOver([this] {
-      return state().phase == RestorePhase::kPromoting ? absl::OkStatus()
+      return state().phase == RestorePhase::kPromoting ? CheckNotDetaching()
                                                        : Aborted("another run has taken over");
     }));
     ASSIGN_OR_RETURN(const std::optional<Promotion> decided, Withdraw("it was cancelled"));
@@ -72,6 +72,12 @@ class Promoter {
     if (state().standby && !state().aborted()) return absl::OkStatus();
     return protocol::WithReason(protocol::Reasons::NOT_A_STANDBY,
                                 FailedPrecondition("the cluster is not a standby"));
+  }
+
+  absl::Status CheckNotDetaching() {
+    if (!standby().detaching) return absl::OkStatus();
+    return FailedPrecondition(
+        "`standby promote --detach` is too far along; run it again to finish it");
   }
 
   static absl::Status TooLateToCancel() {
@@ -104,6 +110,7 @@ class Promoter {
     const std::string history = state().history;
     RETURN_IF_ERROR(run_.TakeOver([&]() -> absl::Status {
       if (state().history != history) return Aborted("another run has taken over");
+      RETURN_IF_ERROR(CheckNotDetaching());
       if (!standby().attempt.empty())
         RETURN_IF_ERROR(
             OwnHandshake().Cancel(standby().attempt, "another run has taken over").status());
@@ -454,9 +461,13 @@ class Promoter {
                             const Promotion& promotion) {
     if (!details.etcd_keys.empty() && backup.Id() != promotion.backup)
       progress_.Warn(fmt::format("etcd keys have no log, and are as of {}", TimeText(backup.ts)));
+    if (promotion.successor == 0 && !details.etcd_keys.empty()) {
+      standby().detaching = true;
+      RETURN_IF_ERROR(run_.claim().Save());
+    }
     return RestoreEtcdKeys(
         &cluster_, details.etcd_keys,
-        standby().HasFormerEtcdKeys() ? EtcdMerge::kMirror : EtcdMerge::kOverwrite);
+        standby().HasFormerEtcdKeys() ? EtcdMerge::kMirror : EtcdMerge::kOverwrite, &run_.claim());
   }
 
   static constexpr Duration kHandshakePoll = std::chrono::milliseconds(100);

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -178,6 +179,51 @@ func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
 	contains(t, p.standby.pairs(), "a 2")
 	p.switchOver()
 	p.primary.refuses("is decided", "standby", "switchover", url, "--cancel")
+}
+
+// promoteUntilEtcdKeys pauses a promotion as soon as it has loaded the first of the primary's etcd keys.
+func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, standby *site, run *daemon) {
+	url = t.TempDir()
+	primary := single(t, allow(url)+quickFeed)
+	primary.ctl("txn", "put", "a", "1")
+	source, value := primary.etcd(), strings.Repeat("v", 300<<10) // A batch for each key.
+	for i := range 40 {
+		_, err := source.Put(primary.ctx, fmt.Sprintf("/app/%02d", i), value)
+		must(t, err)
+	}
+	writer := primary.followInto(url)
+	standby = single(t, allow(url))
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
+	writer.kill()
+	first := standby.etcd().Watch(standby.ctx, "/app/00", clientv3.WithCreatedNotify())
+	<-first
+	run = standby.launch(standby.command("standby", "promote", url, flag))
+	<-first
+	run.Process.Signal(syscall.SIGSTOP)
+	return url, standby, run
+}
+
+func TestAStalledPromotionOverwritesNoEtcdKeys(t *testing.T) {
+	t.Parallel()
+	url, standby, stalled := promoteUntilEtcdKeys(t, "--accept-loss")
+	standby.ctl("standby", "promote", url)
+	etcd := standby.etcd()
+	_, err := etcd.Put(standby.ctx, "/app/39", "new")
+	must(t, err)
+	stalled.Process.Signal(syscall.SIGCONT)
+	t.Log(stalled.output())
+	found, err := etcd.Get(standby.ctx, "/app/39")
+	must(t, err)
+	require.True(t, string(found.Kvs[0].Value) == "new", "the key has its old value")
+}
+
+// As a standby again, it would keep keys that the primary may delete.
+func TestADetachThatHasLoadedEtcdKeysCanOnlyBeFinished(t *testing.T) {
+	t.Parallel()
+	url, standby, run := promoteUntilEtcdKeys(t, "--detach")
+	run.kill()
+	standby.refuses("to finish it", "standby", "promote", url, "--cancel")
+	contains(t, standby.ctl("standby", "promote", url, "--detach"), "takes writes")
 }
 
 func TestReloadSparesADetachedPrimary(t *testing.T) {

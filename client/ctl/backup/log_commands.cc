@@ -121,7 +121,9 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
   ASSIGN_OR_RETURN(const auto cluster, ConnectTo(common, command));
   if (command.cancel) {
     RETURN_IF_ERROR(CancelPromotion(cluster.get(), &*work.repository, options, &work.progress));
-    return common.json() ? Indented({{"promoting", false}}) : "The cluster stays a standby.\n";
+    return common.json() ? Indented({{"promoting", false}})
+                         : "The cluster stays a standby. If the primary has paused its writes, its "
+                           "`backup follow` resumes them.\n";
   }
   ASSIGN_OR_RETURN(const RestoreState state,
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));
