@@ -41,6 +41,33 @@ def test_a_call_releases_the_gil_and_ctrl_c_ends_it(db, script, call):
             assert process.communicate(timeout=60)[0] == "None\n"
 
 
+def test_ctrl_c_rolls_back_even_if_the_call_ends_right_after_it(script):
+    interrupted = script("""
+        import os, signal, sys, threading, time, tikvdb
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        sys.setswitchinterval(60)  # The other thread then runs only while this one waits.
+        db = tikvdb.connect(PD)
+        holder, waiter = [db.transaction(pessimistic=True, lock_timeout=60) for _ in range(2)]
+        holder.lock(["k"])
+
+        def interrupt_and_release():
+            while sys._current_frames()[threading.main_thread().ident].f_code.co_name != "get_for_update":
+                time.sleep(0.001)
+            os.kill(os.getpid(), signal.SIGINT)
+            holder.rollback()
+
+        threading.Thread(target=interrupt_and_release).start()
+        try:
+            waiter.get_for_update("k")
+        except KeyboardInterrupt:
+            try:
+                waiter.commit()
+            except tikvdb.CancelledError:
+                print("rolled back")
+    """)
+    assert subprocess.check_output(interrupted, text=True, timeout=120) == "rolled back\n"
+
+
 def test_a_child_connects_on_its_own(script):
     forks = script("""
         import os, warnings, tikvdb

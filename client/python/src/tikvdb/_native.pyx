@@ -153,6 +153,7 @@ cdef class Future:
         try:
             while not (tikv_future_poll(self.future, 0) or self.poll(50)):
                 pass
+            PyErr_CheckSignals()  # One that came during the last wait interrupts this call too.
         except BaseException:
             self.cancel()
             raise
