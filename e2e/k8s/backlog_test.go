@@ -21,7 +21,9 @@ var (
 	rateMB = flag.Float64("rate-mb", 10, "its writes per second")
 )
 
+// The stores share one disk, which their compactions would saturate.
 const limitedStores = `"name": "tikv", "replicas": 3, "storage": {"size": "50Gi"},
+	"config": "rocksdb.rate-bytes-per-sec = 67108864",
 	"resources": {"requests": {"cpu": "250m", "memory": "1Gi"}, "limits": {"memory": "1Gi"}}`
 
 // TestBacklog has the operator restart each store under heavy writes.  A scheduling gate keeps each new pod away for a

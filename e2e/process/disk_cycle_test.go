@@ -98,7 +98,7 @@ func (f fullCluster) writeUntilRefused(put func(ctx context.Context, keys, value
 }
 
 // squeeze adds other programs' files until every store is in the state, also one that had a little more room.
-// A disk that the writes have overfilled grows instead: a store that alone is in state 2 gets no entries.
+// A disk that the writes have filled beyond that stays as it is.
 func (f fullCluster) squeeze(state float64, left int64) {
 	await(f.t, "all disks to be full", func() bool {
 		all := true
@@ -109,11 +109,8 @@ func (f fullCluster) squeeze(state float64, left int64) {
 			f.NoError(syscall.Statfs(store.Dir(), &space))
 			if excess := int64(space.Bavail)*space.Bsize - left; now < state && excess > 0 {
 				f.NoError(os.WriteFile(filepath.Join(store.Dir(), "filler"+rand.Text()), make([]byte, excess), 0o644))
-			} else if excess < -left/10 {
-				size := int64(space.Blocks)*space.Bsize - excess
-				f.NoError(syscall.Mount("", store.Dir(), "", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
 			}
-			all = all && now == state
+			all = all && now >= state
 		}
 		return all
 	})

@@ -34,7 +34,8 @@ func TestDeadConnectionsToPD(t *testing.T) {
 		}
 	}
 	begin := time.Now()
-	// Keepalive never acts within ten seconds, so a recovery before that shows the health check.
+	// Keepalive never acts within ten seconds.  Without -measure, either may end the wait: the unit test
+	// TheHealthCheckReplacesASilentConnection tells them apart in simulated time.
 	ctx, cancel := context.WithTimeout(context.Background(), latencyGoal(9*time.Second))
 	defer cancel()
 	err = cluster.Poll(ctx, "PD to hear of another leader", func() error {

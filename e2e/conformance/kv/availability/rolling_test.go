@@ -24,7 +24,9 @@ var (
 
 // Each store is away in turn under checked writes, by the steps of docs/operate/upgrading.md.
 func TestRollingRestart(t *testing.T) {
-	r := newRig(t, rigOptions{bin: *oldBin, stores: times(3, "memory-usage-limit = '1GiB'\n")})
+	// The stores share one disk, which their compactions would saturate.
+	const config = "memory-usage-limit = '1GiB'\nrocksdb.rate-bytes-per-sec = '64MiB'\n"
+	r := newRig(t, rigOptions{bin: *oldBin, stores: times(3, config)})
 	r.splitInto(dataset.PacedRanges)
 	client, err := rawkv.NewClientWithOpts(background, []string{r.pd.addr})
 	require.NoError(t, err)
