@@ -106,7 +106,7 @@ var basicGroups = []Group{{
 		process("gc", coreGC).sharded(),
 		process("feed", coreFeed),
 		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin, Sharded: true},
-		{Name: "released", Packages: "released", Skip: upgrades + "|TestFirstRelease", Args: bin},
+		{Name: "released", Packages: "released", Skip: upgrades + "|TestFirstRelease|TestOtherArchitecture", Args: bin},
 		kv("reported", "reported", "-stores 1", bin, "-test.parallel=3"),
 		kv("raw_v1ttl", "raw batch debug", "-small-files "+withTTL, "-api=v1ttl"),
 		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2").sharded(),
@@ -231,6 +231,7 @@ var processGroups = []Group{{
 		process("full_cluster", "TestFullCluster"),
 		chaos("chaos", "-minutes 1"),
 		chaos("chaos_txn", "-minutes 1 -load txn").sharded(),
+		chaos("chaos_everything", "-minutes 1 -load txn -everything"),
 		process("stop", "TestStop").sharded(),
 	},
 }, {
@@ -268,7 +269,7 @@ var processGroups = []Group{{
 }, {
 	Name: "upgrade-0.1", About: "upgrading from the last 0.1.0, whose servers know of no cluster format", Minutes: 4, ColdMinutes: 11,
 	Targets: servers, Prepare: []string{"e2e/setup/release f95588e"},
-	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades, Skip: "TestHoldFromTheStart",
+	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades, Skip: "TestHoldFromTheStart|TestRollingUpgradeKeepsAStandby",
 		Args: bin + `-old-bin="$(../setup/release f95588e)" -old-commit=f95588e`}},
 }, {
 	Name: "upgrade-first", About: "upgrading from the first release", Minutes: 2, ColdMinutes: 8,
@@ -285,6 +286,10 @@ var clientPackages = words("curl default-jdk-headless maven python3 python3-pip 
 func tenantClients(name, run string) Suite {
 	return Suite{Name: name, Packages: "interop", Run: run, Exec: withRust, Args: bin + `-go-bin="$GO_BIN" -test.parallel=16`, Load: Core}
 }
+
+// pytest needs e2e/bindings/environment, which builds the wheel in build/wheel and installs it.
+var pytest = Suite{Name: "pytest", Load: Core, Command: `TIKV_CTL="$BIN/tikv-ctl" HYPOTHESIS_STORAGE_DIRECTORY="$OUT/hypothesis" ` +
+	`../build/bindings/bin/python -B -m pytest -v -p no:cacheprovider bindings`}
 
 var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
@@ -327,8 +332,7 @@ var clientGroups = []Group{{
 	Debian:  words("procps"),
 	Targets: serversAnd("check-list-append libtikv"), GoPrograms: words("process/chaos"), Prepare: []string{"e2e/bindings/environment"},
 	Suites: []Suite{
-		{Name: "pytest", Load: Core, Command: `TIKV_CTL="$BIN/tikv-ctl" HYPOTHESIS_STORAGE_DIRECTORY="$OUT/hypothesis" ` +
-			`../build/bindings/bin/python -B -m pytest -v -p no:cacheprovider bindings`},
+		pytest,
 		chaos("chaos_python", `-minutes 1 -load txn -python "../build/bindings/bin/python bindings/chaos_client.py"`),
 		{Name: "tenant", Packages: "bindings", Args: bin},
 	},

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand"
+	"slices"
+	"strings"
 	"time"
 
 	"e2e/process/cluster"
@@ -16,6 +18,11 @@ type fault struct {
 	// weight is how often it is drawn beside the others of its list.
 	weight int
 	begin  func(r *run, p *cluster.Process) (end func() error, err error)
+}
+
+func (f fault) endsProcess() bool {
+	kind, _, _ := strings.Cut(f.name, ",")
+	return slices.Contains([]string{"kill -9", "SIGTERM", "failed fsync", "full disk"}, kind)
 }
 
 // ofServers hurt a store or a PD member alike; one member of each kind may be hurt at a time, since
@@ -87,7 +94,7 @@ var ofServers = []fault{
 		// RocksDB probes each new file with a sync_file_range and ignores the result.  With small files
 		// that call would often take the one failure, and the store would rightly go on.
 		files := "*"
-		if r.ballast != nil {
+		if r.ballast != nil || r.extras != nil {
 			files = "*.raftlog"
 		}
 		if _, err := p.Fault("fail sync %s EIO times=1", files); err != nil {
@@ -117,6 +124,9 @@ var ofClocks = []fault{
 func step(sign int) func(r *run, p *cluster.Process) (func() error, error) {
 	return func(r *run, p *cluster.Process) (func() error, error) {
 		seconds := sign * []int{1, 30, 600, 3600}[r.random.Intn(4)]
+		if r.extras != nil && slices.Contains(r.cluster.PDs, p) {
+			seconds = min(seconds, 30) // After a step beyond GC's lifetime, it is right to end every watch.
+		}
 		r.clocks.stepped(time.Duration(seconds) * time.Second)
 		return shim(func(*rand.Rand) []string { return []string{fmt.Sprintf("clock %d", seconds)} })(r, p)
 	}
@@ -214,8 +224,11 @@ func hits(report string) (n int) {
 
 // killAll ends everything at once and starts it again.
 func (r *run) killAll() error {
-	r.cluster.Kill()
-	for _, p := range r.all() {
+	victims := slices.DeleteFunc(r.all(), r.extras.spares)
+	for _, p := range victims {
+		p.Kill()
+	}
+	for _, p := range victims {
 		if err := p.Start(); err != nil {
 			return err
 		}

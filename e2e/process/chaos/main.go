@@ -3,6 +3,7 @@
 //
 //	chaos -minutes 10 -seed 7              faults by chance
 //	chaos -minutes 10 -load txn            the same under transactions
+//	chaos -minutes 30 -load txn -everything   with all features on at once
 //	chaos -scenario store-leader -rounds 20   one fault again and again, its figures against their marks
 //
 // It ends with one HTML page, and with exit code 1 if anything was violated.
@@ -41,6 +42,7 @@ type run struct {
 	lists   *listLoad   // Beside txns.
 	watcher *watcher    // Of the lists.
 	python  *pythonLoad // With -python.
+	extras  *everything // With -everything.
 	clocks  *clocks
 	ballast *dataset.Ballast // With small files.
 	tables  string           // Its summary.
@@ -53,6 +55,7 @@ type run struct {
 }
 
 var pythonCommand = flag.String("python", "", "with -load txn: a command that runs e2e/bindings/chaos_client.py")
+var allFeatures = flag.Bool("everything", false, "with -load txn: TLS, encryption, tenants, large values, GC and a standby, in place of small files")
 
 func main() {
 	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server, tikv-ctl, check-list-append and libtikv_fault.so")
@@ -74,6 +77,9 @@ func main() {
 	if *pythonCommand != "" && *kind != "txn" {
 		fail(errors.New("-python needs -load txn"))
 	}
+	if *allFeatures && (*kind != "txn" || *pythonCommand != "") {
+		fail(errors.New("-everything needs -load txn, and no -python"))
+	}
 	logger, props, _ := log.InitLogger(&log.Config{Level: "fatal"}, zap.AddStacktrace(zap.FatalLevel))
 	log.ReplaceGlobals(logger, props)
 	if *seed == 0 {
@@ -84,7 +90,7 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	r, err := start(*bin, dir, *stores, *seed, *think, *patience, *kind == "txn", *smallFiles && *scenario == "")
+	r, err := start(*bin, dir, *stores, *seed, *think, *patience, *kind == "txn", *smallFiles && *scenario == "" && !*allFeatures)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "data and logs are in", dir)
 		fail(err)
@@ -144,6 +150,11 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 	if smallFiles {
 		options.StoreConfig = cluster.SmallFiles
 	}
+	if *allFeatures {
+		if options, err = withEverything(options); err != nil {
+			return nil, err
+		}
+	}
 	r.cluster, err = cluster.Start(ctx, options)
 	if err != nil {
 		return nil, err
@@ -163,6 +174,11 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 			return nil, err
 		}
 		r.record = newRecorder() // The run's time starts after the fill.
+	}
+	if *allFeatures {
+		if r.extras, err = startEverything(ctx, r.cluster, r.record); err != nil {
+			return nil, err
+		}
 	}
 	r.client, err = raw.New(r.cluster.PDAddrs(), attemptTimeout, r.record.met)
 	if err != nil {
@@ -197,6 +213,9 @@ func (r *run) finish() {
 	}
 	r.record.loadEnds()
 	r.clocks.stop()
+	if r.extras != nil {
+		r.extras.stopLoad()
+	}
 	if r.python != nil {
 		r.python.stop()
 	}
@@ -214,6 +233,9 @@ func (r *run) finish() {
 		if r.tables, err = r.ballast.Finish(); err != nil {
 			r.record.violate("ballast: %v", err)
 		}
+	}
+	if r.extras != nil {
+		r.extras.finish()
 	}
 	r.client.Close()
 	if err := r.cluster.Stop(); err != nil {

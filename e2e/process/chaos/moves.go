@@ -94,6 +94,9 @@ func (r *run) replace(number int) error {
 		return err
 	}
 	gone := r.cluster.Stores[r.random.Intn(len(r.cluster.Stores)-1)]
+	if r.extras.spares(gone) {
+		gone = r.cluster.Stores[1]
+	}
 	states, err := r.cluster.StoreStates()
 	if err != nil {
 		return err
@@ -183,7 +186,7 @@ func (r *run) health() error {
 		}
 	}
 	for _, p := range r.cluster.PDs {
-		if err := cluster.Call("GET", p.Direct(), "/pd/api/v1/leader", "", nil); err != nil {
+		if err := r.cluster.CallAt("GET", p.Direct(), "/pd/api/v1/leader", "", nil); err != nil {
 			return err
 		}
 	}

@@ -122,6 +122,11 @@ func (r *run) summary() bool {
 		fmt.Printf("  %-26s %6d committed, %5d read-only or by another protocol, %5d failed, %4d unknown; %4d clients died\n",
 			m.Mode, m.Committed, m.CommittedOtherwise, m.Failed, m.Unknown, m.Deaths)
 	}
+	if r.extras != nil {
+		for _, note := range r.extras.notes {
+			fmt.Println(note)
+		}
+	}
 	if r.tables != "" {
 		fmt.Println(r.tables)
 	}

@@ -26,6 +26,9 @@ func (r *run) chaos(length time.Duration) {
 		{18, func() { r.mixed(faults) }},
 	}, func(r round) int { return r.weight })
 	for r.record.now() < length && !r.failed() {
+		if r.extras != nil && r.extras.memory == nil && r.record.now() > length/5 {
+			r.extras.watchMemory(r.watcher)
+		}
 		rounds.draw().run()
 		if err := r.awaitHealth(r.patience); err != nil {
 			r.record.violate("%v", err)
@@ -142,6 +145,9 @@ type underWay struct {
 }
 
 func (r *run) begin(f fault, target *cluster.Process) *underWay {
+	if f.endsProcess() && r.extras.spares(target) {
+		target = r.pick(others(r.kin(target), target), nil)
+	}
 	u := &underWay{r.record.begin(f.name, target.Name), target, nil}
 	end, err := f.begin(r, target)
 	if err != nil {

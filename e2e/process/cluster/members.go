@@ -102,6 +102,11 @@ func Call(method, address, path, body string, into any) error {
 	return call(nil, method, address, path, body, into)
 }
 
+// CallAt is Call with the cluster's certificate, if it has one.
+func (c *Cluster) CallAt(method, address, path, body string, into any) error {
+	return call(c.Opts.TLS, method, address, path, body, into)
+}
+
 func call(tls *TLS, method, address, path, body string, into any) error {
 	scheme, client := "http://", http.Client{Timeout: 10 * time.Second}
 	if tls != nil {

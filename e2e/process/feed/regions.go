@@ -11,10 +11,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/cdcpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/tikv/client-go/v2/config"
 	"github.com/tikv/client-go/v2/tikv"
 	"github.com/tikv/client-go/v2/util/codec"
 	"github.com/tikv/pd/client/clients/router"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
@@ -76,9 +78,15 @@ type stream struct {
 // Call is a stream of either version.
 type Call = cdcpb.ChangeData_EventFeedClient
 
-// Dial connects to a store with TiCDC's small stream window.
+// Dial connects to a store with TiCDC's small stream window, and with client-go's certificate if it has one.
 func Dial(address string) (*grpc.ClientConn, error) {
-	return grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+	transport := insecure.NewCredentials()
+	if tls, err := config.GetGlobalConfig().Security.ToTLSConfig(); err != nil {
+		return nil, err
+	} else if tls != nil {
+		transport = credentials.NewTLS(tls)
+	}
+	return grpc.NewClient(address, grpc.WithTransportCredentials(transport),
 		grpc.WithInitialWindowSize(64<<10), grpc.WithInitialConnWindowSize(8<<20),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(256<<20)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 10 * time.Second}))

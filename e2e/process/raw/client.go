@@ -20,6 +20,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/tikv/client-go/v2/config"
 	pd "github.com/tikv/pd/client"
 	"github.com/tikv/pd/client/opt"
 	"github.com/tikv/pd/client/pkg/caller"
@@ -60,7 +61,9 @@ func (r *region) holds(key []byte) bool {
 // New connects to PD.  An attempt at a store waits for an answer so long; observe is told the kind of
 // every error met on the way, those that a retry got over included.
 func New(pdAddrs string, attempt time.Duration, observe func(kind string)) (*Client, error) {
-	client, err := pd.NewClient(caller.TestComponent, strings.Split(pdAddrs, ","), pd.SecurityOption{},
+	security := config.GetGlobalConfig().Security // Only the client of PD speaks TLS.
+	client, err := pd.NewClient(caller.TestComponent, strings.Split(pdAddrs, ","),
+		pd.SecurityOption{CAPath: security.ClusterSSLCA, CertPath: security.ClusterSSLCert, KeyPath: security.ClusterSSLKey},
 		opt.WithMaxErrorRetry(10), opt.WithGRPCDialOptions(alive))
 	if err != nil {
 		return nil, err
