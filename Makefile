@@ -163,7 +163,7 @@ package:  ## a .deb and a tarball of the programs and libraries, in build/optimi
 	@cd build/$(BUILD) && cpack
 
 release:  ## build once, test those files, and pack them into build/dist; needs root, Helm and micromamba
-	@deploy/release core faults backup upgrade
+	@deploy/release core faults backup upgrade arm64
 
 clean:  ## remove build output
 	@rm -rf build

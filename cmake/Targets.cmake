@@ -73,6 +73,12 @@ function(tikv_binary)
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS})
   tikv_optimize(${A_NAME} "${A_PCH}" ${A_COLD})
+  if(CMAKE_CROSSCOMPILING)  # Tests take the folder `emulated` in place of `bin`.
+    list(JOIN CMAKE_CROSSCOMPILING_EMULATOR "' '" emulator)
+    file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/emulated/${A_NAME}
+      CONTENT "#!/bin/sh\nexec '${emulator}' '$<TARGET_FILE:${A_NAME}>' \"$@\"\n"
+      FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
+  endif()
 endfunction()
 
 # Unit tests run as one ctest entry per binary: starting a process per case costs more than the
@@ -99,7 +105,7 @@ function(tikv_test)
   if(NOT A_TIMEOUT)
     set(A_TIMEOUT 300)
   endif()
-  if(TIKV_SANITIZE)
+  if(TIKV_SANITIZE OR CMAKE_CROSSCOMPILING)
     math(EXPR A_TIMEOUT "${A_TIMEOUT} * 3")
   endif()
   if(TIKV_SANITIZE AND (A_SLOW OR A_UNSANITIZED))

@@ -1,10 +1,16 @@
 # Images and Kubernetes; the Makefile includes this.  `push` has to work with the make 3.81 of macOS.
 .PHONY: images push k8s-prerequisites k8s e2e-k8s e2e-k8s-smoke
 
-images:  ## OCI archives of the programs in build/images, and kubectl-tikv; needs no Docker
+WITH_ARM64 = $(filter-out 0,$(ARM64))
+
+arm64:  ## cross-compile the programs and the operator into build/arm64/bin
+	@$(INSTALL) cmake/arm64-packages.txt
+	@$(MAKE) --no-print-directory programs operator BUILD=arm64
+
+images: $(if $(WITH_ARM64),arm64)  ## OCI archives in build/images (ARM64=1 adds that platform), and kubectl-tikv; needs no Docker
 	@$(MAKE) --no-print-directory programs operator BUILD=$(BUILD)
 	@e2e/setup/install-packages deploy/packages.txt
-	@deploy/images --bin build/$(BUILD)/bin --out build/images
+	@deploy/images --bin build/$(BUILD)/bin --out build/images $(if $(WITH_ARM64),--arm64-bin build/arm64/bin)
 	@echo "The kubectl plugin is build/$(BUILD)/bin/kubectl-tikv."
 
 # The default of JOBS counts this machine's cores; the Dockerfile has its own, which also minds memory.

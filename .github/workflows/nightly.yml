@@ -20,3 +20,16 @@ jobs:
         if: ${{ !cancelled() }}
       - run: make sim MINUTES=30 ARGS=--drill
         if: ${{ !cancelled() }}
+
+  # CI's machines are too busy for the limits on latency, such as one second for a request during a planned stop.
+  latency:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --cgroupns=host --volume /tmp
+    steps:
+      - uses: actions/checkout@v4
+        with: {persist-credentials: false}
+      - uses: ./.github/actions/set-up
+      - run: make test-long PARTS=latency

@@ -4,6 +4,7 @@ on:
 permissions: {contents: read}
 env:
   TAG: ${{ github.ref_name }}
+  TIKV_WERROR: "ON"
 jobs:
   build:
     runs-on: ubuntu-24.04

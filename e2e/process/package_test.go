@@ -12,7 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var installFromClone = flag.Bool("install-from-clone", false, "also run make install in a fresh clone")
+var (
+	installFromClone = flag.Bool("install-from-clone", false, "also run make install in a fresh clone")
+	packagesFolder   = flag.String("packages", "", "test the .deb and the tarball in this folder, instead of making them")
+)
 
 func mustRun(t *testing.T, dir string, argv ...string) string {
 	t.Helper()
@@ -62,19 +65,24 @@ func checkInstalled(t *testing.T, prefix string) {
 	require.Contains(t, complete("tikv-server", "--data"), "--data-dir")
 }
 
-// checkLibraries builds the examples with pkg-config and with CMake, the one in C++ as a shared library.
+// checkLibraries builds the examples with pkg-config and with CMake, the one in C++ as a shared library.  The example
+// of 0.2.0 must still build with its own CMake file.
 func checkLibraries(t *testing.T, prefix, pd string) {
 	t.Helper()
 	examples, err := filepath.Abs("../../examples")
 	require.NoError(t, err)
-	require.Equal(t, "alice=90 bob=110\nalice=80 bob=120\nalice=70 bob=130\n", mustRun(t, t.TempDir(), "bash", "-ec", `
+	mustRun(t, examples, "../e2e/bindings/abi", filepath.Join(prefix, "lib/libtikv.so"))
+	require.Equal(t, "alice=90 bob=110\nalice=80 bob=120\nalice=70 bob=130\nalice=60 bob=140\n", mustRun(t, t.TempDir(), "bash", "-ec", `
 		export PKG_CONFIG_PATH=$0/lib/pkgconfig LD_LIBRARY_PATH=$0/lib
 		cc -Wall -Wextra -Werror -o c "$1/c/transfer.c" $(pkg-config --cflags --libs tikv)
 		c++ -std=c++20 -shared -fPIC -Wl,--no-undefined -o plugin.so "$1/cpp/transfer.cc" $(pkg-config --cflags --libs tikv-client)
 		c++ -o cpp ./plugin.so
 		cmake -S "$1/c" -B build -DCMAKE_PREFIX_PATH="$0" >log
 		cmake --build build >log
-		for program in ./c ./cpp build/transfer; do $program "$2"; done`, prefix, examples, pd))
+		git -C "$1/.." archive e77e8b5e examples/cpp | tar -x
+		cmake -S examples/cpp -B released -DCMAKE_PREFIX_PATH="$0" >log
+		cmake --build released >log
+		for program in ./c ./cpp build/transfer released/transfer; do $program "$2"; done`, prefix, examples, pd))
 }
 
 func checkLicenses(t *testing.T, prefix string, packages ...string) {
@@ -89,8 +97,11 @@ func checkLicenses(t *testing.T, prefix string, packages ...string) {
 }
 
 func TestPackages(t *testing.T) {
-	packages := t.TempDir()
-	mustRun(t, filepath.Dir(*bin), "cpack", "-B", packages)
+	packages := *packagesFolder
+	if packages == "" {
+		packages = t.TempDir()
+		mustRun(t, filepath.Dir(*bin), "cpack", "-B", packages)
+	}
 	only := func(pattern string) string {
 		found, _ := filepath.Glob(filepath.Join(packages, pattern))
 		require.Len(t, found, 1, pattern)

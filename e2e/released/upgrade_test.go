@@ -24,6 +24,7 @@ var (
 	oldBin    = flag.String("old-bin", "", "folder of the programs of the last release in releases.json")
 	oldCommit = flag.String("old-commit", "", "the commit of -old-bin, if that is an earlier release than the last")
 	firstBin  = flag.String("first-bin", "", "folder of the programs of the first release in releases.json")
+	nativeBin = flag.String("native-bin", "", "folder of today's programs for this machine, if -bin has emulated ones")
 )
 
 func oldRelease(t *testing.T) string {
@@ -54,6 +55,14 @@ func TestRollingUpgrade(t *testing.T) {
 // Regions hibernate and merge only once all stores are new.
 func TestFirstReleaseRollingUpgrade(t *testing.T) {
 	rollingUpgrade(startUpgrade(t, firstRelease(t), 1))
+}
+
+// Servers of two architectures form one cluster, and open each other's folders.
+func TestOtherArchitecture(t *testing.T) {
+	if *nativeBin == "" {
+		t.Skip("NOT TESTED: needs -native-bin=FOLDER, and emulated programs in -bin")
+	}
+	rollingUpgrade(startUpgrade(t, absolute(t, *nativeBin), currentFormat(t)))
 }
 
 // rollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and new

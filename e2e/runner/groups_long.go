@@ -5,6 +5,12 @@ import (
 	"time"
 )
 
+// Folders of programs, for groups of the preset arm64.
+const (
+	emulated = `-bin="$OUT/emulated" `
+	native   = `"$ROOT/build/${BUILD:-release}/bin"`
+)
+
 // longGroups are the long forms, and what needs a large disk or a build from nothing.
 func longGroups() []Group {
 	groups := []Group{{
@@ -19,6 +25,10 @@ func longGroups() []Group {
 			process("feed", "TestFeedOfALargeTransaction", "-feed-txn-keys=1000000").with(Core),
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=100 SEED=20", Args: bin, Load: Alone},
 		},
+	}, {
+		Name: "everything", About: "half an hour of faults with all features on at once, in flat memory", Minutes: 32, ColdMinutes: 1,
+		Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
+		Suites: []Suite{chaos("chaos", "-minutes 30 -load txn -everything $ARGS").sharded()},
 	}, {
 		Name: "long-backup", About: "100 random sequences of backups, restores and recoveries, against a model", Minutes: 8, ColdMinutes: 1,
 		Targets: servers,
@@ -85,6 +95,10 @@ func longGroups() []Group {
 			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
 		},
 	}, {
+		Name: "packed", About: "the files of `make package` and `make wheel`, which `make release` ships", Minutes: 4, ColdMinutes: 7,
+		Debian: words("procps"), Prepare: []string{`rm -rf "$OUT/packages" && make -s package BUILD="${BUILD:-release}"`, "e2e/bindings/environment"},
+		Suites: []Suite{pytest, process("packages", "TestPackages", `-packages="$OUT/packages"`)},
+	}, {
 		Name: "cgroup-v2", About: "a store's limits, and the README's Kubernetes steps, under Debian's kernel in QEMU", Minutes: 16, ColdMinutes: 7,
 		Debian: words("curl e2e/k8s/packages.txt e2e/vm/packages.txt"), GoPrograms: words("k8s/up"),
 		Prepare: []string{`make -s images BUILD="${BUILD:-release}" && e2e/k8s/components/build && e2e/k8s/components/tool docker-registry`},
@@ -92,6 +106,20 @@ func longGroups() []Group {
 			{Name: "kubernetes", Command: `vm/run vm/kubernetes "$GO_BIN/up"`, Load: Core},
 			{Name: "store", Command: `vm/run vm/store-limits "$BIN"`, Load: Core},
 		},
+	}, {
+		Name: "arm64", About: "arm64 programs under QEMU: beside x86-64 ones, on their data, and from the images", Minutes: 8, ColdMinutes: 15,
+		Debian: words("cmake/arm64-packages.txt deploy/packages.txt skopeo"), Preset: "arm64",
+		Targets: words("tikv-server pd-server tikv-ctl tikv-operator kubectl-tikv"),
+		Prepare: []string{`make -s programs operator BUILD="${BUILD:-release}"`},
+		Suites: []Suite{
+			{Name: "mixed", Packages: "released", Run: "TestOtherArchitecture", Args: emulated + "-native-bin=" + native, Load: Alone},
+			{Name: "samples", Packages: "released", Run: "TestSamples", Args: emulated + "-test.parallel=1", Load: Core},
+			{Name: "sql_replay", Packages: "sql/recording", Args: emulated, Load: Core},
+			{Name: "images", Command: "platforms/multi-platform-images " + native + ` "$BIN"`, Load: Core},
+		},
+	}, {
+		Name: "arm64-unit", About: "the unit tests for arm64, under QEMU", Minutes: 15, ColdMinutes: 20,
+		Debian: words("cmake/arm64-packages.txt"), Preset: "arm64", Unit: "^(proto|protocol|lib|raft|server|pd|client|backup|operator)_",
 	}, {
 		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 45, ColdMinutes: 2,
 		Debian: words("e2e/dockerfile/packages.txt"),
