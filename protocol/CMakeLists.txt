@@ -3,5 +3,5 @@ tikv_library(NAME protocol PCH proto
   DEPS lib_base proto)
 
 tikv_test(NAME protocol_test PCH proto
-  SOURCES announcement_test.cc grants_test.cc history_epoch_test.cc lock_decision_test.cc reason_test.cc
+  SOURCES announcement_test.cc fence_test.cc grants_test.cc history_epoch_test.cc lock_decision_test.cc reason_test.cc
   DEPS protocol)

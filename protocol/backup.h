@@ -40,6 +40,9 @@ inline constexpr std::string_view kNewestVersionsHeader = "tikv-newest-versions"
 // On Ingest, MultiIngest, and unary KvDeleteRange and RawDeleteRange: a token in decimal.  Unless
 // the region has exactly that fence, the error is FlashbackInProgress or FlashbackNotPrepared.
 inline constexpr std::string_view kRestoreFenceHeader = "tikv-restore-fence";
+// On a change through PD's HTTP API: a token in decimal.  Unless kRestoreItem has that token, the
+// change is refused with the reason TAKEN_OVER.  Without that item, the token is 0.
+inline constexpr std::string_view kClaimHeader = "Tikv-Restore-Claim";
 
 // Begins the text of an error whose reason is TEMPORARY, for the tikv-ctl of 0.2.0.
 inline constexpr std::string_view kTemporaryPrefix = "temporary failure: ";

@@ -2,9 +2,9 @@
 // KvFlashbackToVersion lifts it, with its token as start_ts and its kind in replicapb.FenceFields.
 // Of their other fields, only the context's region, peer and epoch count.
 //   - Both may be repeated, and lifting succeeds where there is no fence.
-//   - A higher token replaces or lifts a lower one.  A lower one gets FlashbackInProgress, as does
-//     any token during a real flashback.  A lifted fence leaves no trace, so a stalled run can set
-//     its own again: after looking a region up, check that the run has not been taken over.
+//   - A token replaces or lifts a fence that it outranks.  Any other gets FlashbackInProgress, as
+//     does any token during a real flashback.  A lifted fence leaves no trace, so a stalled run can
+//     set its own again: after looking a region up, check that the run has not been taken over.
 //   - Clients get FlashbackInProgress, with the token as flashback_start_ts.  Backups and the
 //     scanning and resolving of locks pass, so a lock from before the fence may still commit.
 //   - Each change of the fence raises the version in the region's epoch.
@@ -13,6 +13,9 @@
 
 #include <cstdint>
 
+namespace errorpb {
+class FlashbackInProgress;
+}
 namespace google::protobuf {
 class Message;
 }
@@ -45,11 +48,11 @@ constexpr uint64_t FenceToken(FenceKind kind, uint64_t ts) {
 constexpr bool IsFenceToken(uint64_t start_ts) {
   return start_ts >= FenceToken(FenceKind::kRestore, 0);
 }
-constexpr bool IsStandbyToken(uint64_t start_ts) {
-  return start_ts >= FenceToken(FenceKind::kStandby, 0);
-}
+// Whether `token` is higher than that of the region's fence, and not of an earlier run.
+bool Outranks(uint64_t token, const metapb::Region& region);
 
 FenceKind FenceOf(const metapb::Region& region);
+FenceKind FenceOf(const errorpb::FlashbackInProgress& error);
 // kNone if the message declares none that this version knows.
 FenceKind DeclaredFence(const google::protobuf::Message& message);
 // Replaces an earlier declaration; kNone removes it.

@@ -35,6 +35,9 @@ Reason ReasonOfLegacyText(std::string_view text) {
   if (text.starts_with(kTemporaryPrefix)) return Reasons::TEMPORARY;
   if (text.ends_with("is up and connected")) return Reasons::TEMPORARY;
   if (mentions("ErrUnsafeRecoveryIsRunning")) return Reasons::RECOVERY_RUNNING;
+  if (mentions("ErrNotBootstrapped")) return Reasons::NOT_BOOTSTRAPPED;
+  if (text.starts_with("invalid store ID") && mentions("not found"))
+    return Reasons::STORE_NOT_FOUND;
   for (const auto& [name, reason] : kReasonsByName) {
     if (mentions(name)) return reason;
   }

@@ -37,6 +37,19 @@ ClusterLink ClusterLink::WithPatience(Duration patience) const {
   return copy;
 }
 
+ClusterLink ClusterLink::WithClaim(uint64_t token) const {
+  const auto rest = std::make_shared<PdApi>(port_->rest());
+  rest->fetch = [fetch = port_->rest().fetch, token](http::ClientRequest request) {
+    if (request.method != "GET")
+      request.headers.emplace_back(protocol::kClaimHeader, std::to_string(token));
+    return fetch(std::move(request));
+  };
+  ClusterLink copy = *this;
+  copy.claim_ = token;
+  copy.claimed_rest_ = rest;
+  return copy;
+}
+
 absl::StatusOr<ClusterLink> ClusterLink::Refreshed() const {
   ClusterLink copy = *this;
   RETURN_IF_ERROR(copy.LearnVersions());
@@ -125,25 +138,6 @@ absl::StatusOr<RegionLeader> ClusterLink::Locate(const std::string& key) {
   return RegionLeader{found->region(), found->leader(), store.store().address()};
 }
 
-absl::StatusOr<std::vector<std::string>> ClusterLink::Boundaries(const KeyRange& range) {
-  pdpb::ScanRegionsRequest request;
-  request.set_start_key(range.start);
-  request.set_end_key(range.end);
-  request.set_limit(1024);
-  std::vector<std::string> keys;
-  for (;;) {
-    ASSIGN_OR_RETURN(const auto page, CallPd<pdpb::ScanRegionsResponse>("ScanRegions", request));
-    const size_t before = keys.size();
-    for (const pdpb::Region& found : page.regions()) {
-      for (const std::string& key : {found.region().start_key(), found.region().end_key()}) {
-        if (key > request.start_key() && RangeSet::Before(key, range.end))
-          request.set_start_key(keys.emplace_back(key));
-      }
-    }
-    if (keys.size() == before) return keys;
-  }
-}
-
 bool ClusterLink::EncodesKeys(const std::string& part) const {
   return part != kRawPart || api_ == kvrpcpb::V2;
 }
@@ -164,14 +158,6 @@ absl::StatusOr<KeyRange> ClusterLink::UserRange(const std::string& part, KeyRang
     *bound = *std::move(key);
   }
   return range;
-}
-
-absl::StatusOr<uint64_t> ClusterLink::ReserveTimestamps(size_t count) {
-  pdpb::TsoRequest request;
-  request.set_count(static_cast<uint32_t>(count));
-  ASSIGN_OR_RETURN(const auto response, CallPd<pdpb::TsoResponse>("Tso", request));
-  const pdpb::Timestamp& last = response.timestamp();
-  return static_cast<uint64_t>((last.physical() << kLogicalBits) + last.logical()) - count + 1;
 }
 
 absl::StatusOr<uint64_t> ClusterLink::Timestamp() {

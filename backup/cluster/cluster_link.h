@@ -40,6 +40,10 @@ class ClusterLink {
       : port_(std::move(port)), patience_(patience) {}
   // A copy that gives up sooner.
   ClusterLink WithPatience(Duration patience) const;
+  // A copy whose changes of PD's settings and items give Aborted unless the restore's record has
+  // this token.  The PD of 0.2.0 checks only its items.
+  ClusterLink WithClaim(uint64_t token) const;
+  const std::optional<uint64_t>& claim() const { return claim_; }
 
   uint64_t id() const { return port_->pd().cluster_id().value; }
   kvrpcpb::APIVersion api() const { return api_; }
@@ -64,7 +68,7 @@ class ClusterLink {
   ClusterPort& port() const { return *port_; }
   Threads& threads() const { return port_->threads(); }
   Clock& clock() const { return threads().clock(); }
-  const PdApi& rest() const { return port_->rest(); }
+  const PdApi& rest() const { return claimed_rest_ ? *claimed_rest_ : port_->rest(); }
   std::shared_ptr<rpc::Channel> ChannelTo(const std::string& address) {
     return port_->channels().Get(address);
   }
@@ -99,8 +103,6 @@ class ClusterLink {
   absl::StatusOr<std::vector<metapb::Store>> Stores();
   // `key` is in the form of region boundaries.  Unavailable while PD knows no leader.
   absl::StatusOr<RegionLeader> Locate(const std::string& key);
-  // Those strictly within the range, ascending.
-  absl::StatusOr<std::vector<std::string>> Boundaries(const KeyRange& range);
   bool IsAlive(const metapb::Store& store);
 
   // Between the user keys of a backup's part and the form of region boundaries.
@@ -109,8 +111,6 @@ class ClusterLink {
   absl::StatusOr<KeyRange> UserRange(const std::string& part, KeyRange range) const;
 
   absl::StatusOr<uint64_t> Timestamp();
-  // Returns the first of so many consecutive ones.
-  absl::StatusOr<uint64_t> ReserveTimestamps(size_t count);
   // Makes all later timestamps higher than `ts`.
   absl::Status RaiseTimestamp(uint64_t ts);
 
@@ -139,6 +139,8 @@ class ClusterLink {
   kvrpcpb::APIVersion api_ = kvrpcpb::V1;
   bool has_extensions_ = false;
   int format_ = 0;
+  std::optional<uint64_t> claim_;
+  std::shared_ptr<const PdApi> claimed_rest_;  // Shows `claim_`.
   std::shared_ptr<std::atomic<bool>> lacks_global_barriers_ =
       std::make_shared<std::atomic<bool>>(false);
 };

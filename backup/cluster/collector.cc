@@ -3,6 +3,7 @@
 #include <deque>
 #include <set>
 
+#include "backup/cluster/regions.h"
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
@@ -125,7 +126,8 @@ class Collector {
   // An upstream store panics if it cannot decode a boundary of a region that it is to back up.
   absl::Status CheckBoundaries() {
     const KeyRange hull{missing_.ranges().begin()->first, missing_.ranges().rbegin()->second};
-    ASSIGN_OR_RETURN(const auto keys, cluster_.Boundaries(cluster_.StoredRange(kTxnPart, hull)));
+    ASSIGN_OR_RETURN(const auto keys,
+                     RegionBoundaries(&cluster_, cluster_.StoredRange(kTxnPart, hull)));
     for (const std::string& key : keys) {
       RETURN_IF_ERROR(Annotate(cluster_.UserRange(kTxnPart, {key, ""}).status(),
                                "a transactional backup would crash the source's stores; first "

@@ -1,6 +1,7 @@
 #include "backup/cluster/pd_items.h"
 
 #include "backup/cluster/cluster_link.h"
+#include "backup/cluster/restore_state.h"
 #include "lib/base/bytes.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/backup.h"
@@ -22,6 +23,14 @@ etcdserverpb::TxnRequest ItemWrite(std::string_view name, const std::string& val
     op->mutable_request_put()->set_value(value);
   }
   return txn;
+}
+
+void Require(std::string_view name, const std::string& expected, etcdserverpb::TxnRequest* txn) {
+  etcdserverpb::Compare* compare = txn->add_compare();
+  compare->set_key(ItemKey(name));
+  compare->set_target(expected.empty() ? etcdserverpb::Compare::VERSION
+                                       : etcdserverpb::Compare::VALUE);
+  expected.empty() ? compare->set_version(0) : compare->set_value(expected);
 }
 
 constexpr char kEtcdRange[] = "/etcdserverpb.KV/Range", kEtcdTxn[] = "/etcdserverpb.KV/Txn";
@@ -56,8 +65,24 @@ absl::StatusOr<std::map<std::string, std::string>> PdItems::ReadEtcdFolder(
 }
 
 absl::Status PdItems::Write(std::string_view name, const std::string& value) {
-  return cluster_.CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, ItemWrite(name, value))
-      .status();
+  return Commit(ItemWrite(name, value)).status();
+}
+
+// The claim's record also changes while its token stays.
+absl::StatusOr<bool> PdItems::Commit(const etcdserverpb::TxnRequest& txn) {
+  etcdserverpb::TxnRequest guarded = txn;
+  for (std::optional<std::string> last;; guarded = txn) {
+    if (cluster_.claim()) {
+      ASSIGN_OR_RETURN(std::string record, Read(protocol::kRestoreItem));
+      if (record == last) return false;
+      ASSIGN_OR_RETURN(const RestoreState state, RestoreState::Decode(record));
+      if (state.token != cluster_.claim()) return Aborted("another run has taken over");
+      Require(protocol::kRestoreItem, last.emplace(std::move(record)), &guarded);
+    }
+    ASSIGN_OR_RETURN(const auto outcome,
+                     cluster_.CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, guarded));
+    if (outcome.succeeded() || !cluster_.claim()) return outcome.succeeded();
+  }
 }
 
 absl::StatusOr<bool> PdItems::Swap(std::string_view name, const std::string& expected,
@@ -74,14 +99,8 @@ absl::StatusOr<bool> PdItems::Swap(std::string_view name, const std::string& exp
 
 absl::StatusOr<bool> PdItems::CommitIf(std::string_view name, const std::string& expected,
                                        etcdserverpb::TxnRequest txn) {
-  etcdserverpb::Compare* compare = txn.add_compare();
-  compare->set_key(ItemKey(name));
-  compare->set_target(expected.empty() ? etcdserverpb::Compare::VERSION
-                                       : etcdserverpb::Compare::VALUE);
-  expected.empty() ? compare->set_version(0) : compare->set_value(expected);
-  ASSIGN_OR_RETURN(const auto outcome,
-                   cluster_.CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
-  return outcome.succeeded();
+  Require(name, expected, &txn);
+  return Commit(txn);
 }
 
 }  // namespace tikv::client

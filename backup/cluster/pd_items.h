@@ -36,6 +36,9 @@ class PdItems {
   absl::StatusOr<std::map<std::string, std::string>> ReadEtcdFolder(std::string_view folder);
 
  private:
+  // Adds the link's claim to the conditions, and says whether the others held.
+  absl::StatusOr<bool> Commit(const etcdserverpb::TxnRequest& txn);
+
   ClusterLink& cluster_;
 };
 

@@ -14,7 +14,7 @@ namespace {
 
 absl::Status VisitInParallel(ClusterLink* cluster, const KeyRange& range, RegionVisitor visit) {
   constexpr size_t kThreads = 32;
-  ASSIGN_OR_RETURN(std::vector<std::string> bounds, cluster->Boundaries(range));
+  ASSIGN_OR_RETURN(std::vector<std::string> bounds, RegionBoundaries(cluster, range));
   bounds.insert(bounds.begin(), range.start);
   bounds.push_back(range.end);
   return cluster->threads().ParallelFor(bounds.size() - 1, kThreads, [&](size_t i) {
@@ -25,7 +25,7 @@ absl::Status VisitInParallel(ClusterLink* cluster, const KeyRange& range, Region
 template <class Response, class Request>
 absl::StatusOr<Response> AskLeader(ClusterLink* cluster, const RegionLeader& leader,
                                    const std::string& method, Request request, uint64_t token = 0) {
-  *request.mutable_context() = leader.Context();
+  request.mutable_context()->MergeFrom(leader.Context());
   request.mutable_context()->set_cluster_id(cluster->id());
   if (cluster->api() == kvrpcpb::V2) request.mutable_context()->set_api_version(kvrpcpb::V2);
   auto response = cluster->CallStore<Response>(
@@ -77,6 +77,27 @@ absl::Status SplitAtEnds(ClusterLink* cluster, const metapb::Region& region,
 
 }  // namespace
 
+absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
+                                                          const KeyRange& range) {
+  pdpb::ScanRegionsRequest request;
+  request.set_start_key(range.start);
+  request.set_end_key(range.end);
+  request.set_limit(1024);
+  std::vector<std::string> keys;
+  for (;;) {
+    ASSIGN_OR_RETURN(const auto page,
+                     cluster->CallPd<pdpb::ScanRegionsResponse>("ScanRegions", request));
+    const size_t before = keys.size();
+    for (const pdpb::Region& found : page.regions()) {
+      for (const std::string& key : {found.region().start_key(), found.region().end_key()}) {
+        if (key > request.start_key() && RangeSet::Before(key, range.end))
+          request.set_start_key(keys.emplace_back(key));
+      }
+    }
+    if (keys.size() == before) return keys;
+  }
+}
+
 absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit) {
   std::optional<MonotonicTime> failing_since;
   for (;;) {
@@ -98,6 +119,24 @@ absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor vi
     cluster->threads().Sleep(std::clamp<Duration>(
         now - *failing_since, std::chrono::milliseconds(50), std::chrono::seconds(1)));
   }
+}
+
+absl::StatusOr<uint64_t> CommitTimestampOf(ClusterLink* cluster, const std::string& key,
+                                           uint64_t ts) {
+  kvrpcpb::GetRequest request;
+  request.mutable_context()->set_isolation_level(kvrpcpb::RC);
+  request.set_key(key);
+  request.set_version(ts);
+  request.set_need_commit_ts(true);
+  kvrpcpb::GetResponse found;
+  const auto get = [&](const RegionLeader& leader, const KeyRange&) -> absl::Status {
+    ASSIGN_OR_RETURN(found, AskLeader<kvrpcpb::GetResponse>(cluster, leader, "KvGet", request));
+    return absl::OkStatus();
+  };
+  const std::string stored = cluster->StoredRange(kTxnPart, {key, ""}).start;
+  RETURN_IF_ERROR(VisitRegions(cluster, {stored, stored + '\0'}, get));
+  if (found.has_error()) return FailedPrecondition("cannot read a key: {}", found.error().abort());
+  return found.commit_ts();
 }
 
 rpc::Metadata FenceHeaders(uint64_t token) {

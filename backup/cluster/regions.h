@@ -8,10 +8,18 @@
 
 namespace tikv::client {
 
+// Those strictly within the range, ascending.
+absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
+                                                          const KeyRange& range);
+
 // Gets a region and its share of the range.  After Unavailable, the region is looked up again.
 using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const KeyRange&)>;
 // In ascending order.  Gives up after the cluster's patience without progress.
 absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit);
+
+// Of the value that a transactional user key has at `ts`, whatever its locks; 0 if it has none.
+absl::StatusOr<uint64_t> CommitTimestampOf(ClusterLink* cluster, const std::string& key,
+                                           uint64_t ts);
 
 // A plain value.
 struct Fence {
@@ -29,7 +37,7 @@ absl::Status StatusOf(const errorpb::Error& error);
 // An error from `check`, which is called from several threads before each region, ends it.
 absl::Status SetFence(ClusterLink* cluster, const KeyRange& range, Fence fence,
                       absl::FunctionRef<absl::Status()> check);
-// Leaves the fences of higher tokens alone.
+// Leaves alone the fences that it does not outrank.
 absl::Status LiftFence(ClusterLink* cluster, const KeyRange& range, Fence fence);
 // Deletes all data of a part (kTxnPart or kRawPart) behind that fence.
 absl::Status ClearFenced(ClusterLink* cluster, const std::string& part, const KeyRange& range,

@@ -2,6 +2,7 @@
 
 #include "backup/repository/details.h"
 #include "backup/repository/manifest.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/backup.h"
@@ -31,6 +32,11 @@ bool RestoreClaim::CanResume(const RestoreState& job) const {
   return state_.unfinished() && !state_.aborted() && state_.job == job.job && state_.ts == job.ts &&
          state_.generation == job.generation &&
          state_.standby.has_value() == job.standby.has_value();
+}
+
+ClusterLink RestoreClaim::Link() const {
+  CHECK(!partial());
+  return cluster_->WithClaim(state_.token);
 }
 
 absl::Status RestoreClaim::Check() const {

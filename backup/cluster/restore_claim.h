@@ -29,6 +29,8 @@ class RestoreClaim {
   bool partial() const { return scope_ == Scope::kPartial; }
   // For FenceHeaders.
   uint64_t fence() const { return cluster_->is_current() ? state_.token : 0; }
+  // For changing PD's settings; see ClusterLink::WithClaim.  REQUIRES: !partial().
+  ClusterLink Link() const;
   bool CanResume(const RestoreState& job) const;
 
   // Resumes the job, or begins it if `check_empty` succeeds both before and behind the fence.

@@ -2,6 +2,7 @@
 
 #include "backup/cluster/collector.h"
 #include "backup/cluster/history.h"
+#include "backup/cluster/regions.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
@@ -9,7 +10,8 @@
 namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history,
-                                                generation, begin_ts, ts, last_key, last_pair)
+                                                generation, begin_ts, ts, last_key, last_pair,
+                                                last_commit_ts)
 
 namespace {
 
@@ -93,6 +95,7 @@ absl::Status LogLineage::Extend(const LogPiece& piece) {
     if (!rows.empty()) continue;
     record_.last_key = Hex(row.key);
     record_.last_pair = row.value ? Checksum::OfPair(row.key, *row.value) : Checksum();
+    record_.last_commit_ts = row.value ? row.commit_ts : 0;
   }
   for (const RangeNote& note : piece.ranges) {
     if (note.details.copied.Contains(RangeOfLastKey(record_))) record_.last_key.clear();
@@ -113,16 +116,26 @@ absl::StatusOr<bool> LogLineage::StoresRestarted() {
   return std::exchange(store_starts_, starts) != starts;
 }
 
-absl::Status LogLineage::CheckLastRow() {
-  if (record_.last_key.empty()) return absl::OkStatus();
+absl::StatusOr<bool> LogLineage::HasLastRow() {
   const KeyRange key = RangeOfLastKey(record_);
   ASSIGN_OR_RETURN(const ChecksumMap found,
                    ComputeChecksums(&cluster_, {NewBackupRequest(cluster_, kTxnPart, record_.ts),
                                                 RangeSet(key)}));
-  if (found.Total() == record_.last_pair) return absl::OkStatus();
+  if (found.Total() != record_.last_pair) return false;
+  if (record_.last_commit_ts == 0) return true;
+  // The row may have repeated the value before it.  A closed keyspace, for one, refuses this read.
+  const absl::StatusOr<uint64_t> commit_ts = CommitTimestampOf(&cluster_, key.start, record_.ts);
+  if (absl::IsUnavailable(commit_ts.status())) return commit_ts.status();
+  return commit_ts.value_or(record_.last_commit_ts) == record_.last_commit_ts;
+}
+
+absl::Status LogLineage::CheckLastRow() {
+  if (record_.last_key.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool present, HasLastRow());
+  if (present) return absl::OkStatus();
   BackupDetails since;
   ASSIGN_OR_RETURN(since.changes, RangeChangesAfter(&cluster_, record_.ts));
-  if (since.ChangedAfter(record_.ts).Contains(key)) return absl::OkStatus();
+  if (since.ChangedAfter(record_.ts).Contains(RangeOfLastKey(record_))) return absl::OkStatus();
   // Watches and standbys must not go on either.
   RETURN_IF_ERROR(cluster_.items()
                       .Swap(protocol::kHistoryItem, record_.history,

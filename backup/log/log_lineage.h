@@ -18,6 +18,7 @@ struct LogWriterRecord {
   // is none, and the checksum of what a read finds there.
   std::string last_key;
   Checksum last_pair;
+  uint64_t last_commit_ts = 0;  // Of that row, unless it is a deletion or 0.2.0 has written this.
 };
 
 // OutOfRange says why the log cannot go on without a gap.  Aborted means that this writer must end.
@@ -56,6 +57,7 @@ class LogLineage {
   absl::Status Save();
   absl::Status CheckHistory();
   absl::StatusOr<bool> StoresRestarted();
+  absl::StatusOr<bool> HasLastRow();
   absl::Status CheckLastRow();
 
   ClusterLink& cluster_;

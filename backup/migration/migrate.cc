@@ -65,7 +65,7 @@ class Migration {
     ASSIGN_OR_RETURN(const uint64_t now, from_.Timestamp());
     RETURN_IF_ERROR(to_.RaiseTimestamp(now));
     ASSIGN_OR_RETURN(const RecordedSettings last, ReadSourceSettings());
-    RETURN_IF_ERROR(last.Fill(&to_, claim_, &progress_));
+    RETURN_IF_ERROR(last.Fill(claim_, &progress_));
     RETURN_IF_ERROR(OpenCluster(&to_, result_.ts, &claim_));
     from_.ReleaseGc(ChainHolder(repository_));
     return result_;

@@ -120,7 +120,7 @@ class RestoreRun {
     RETURN_IF_ERROR(CheckSameKeyspaceIds(&cluster_, settings_.keyspaces));
     StandbyState unused;
     return claim_.state().fenced() ? absl::OkStatus()
-                                   : AdoptOwnSettings(&cluster_, &unused, &progress_);
+                                   : AdoptOwnSettings(claim_, &unused, &progress_);
   }
 
   absl::Status CheckAccess() {
@@ -254,8 +254,7 @@ class RestoreRun {
     RETURN_IF_ERROR(AnnounceTransactions());
     // Settings come first, so that the data is loaded where it belongs, and is protected even if
     // the restore is given up.
-    RETURN_IF_ERROR(options_.standby ? FollowSettings()
-                                     : settings_.Fill(&cluster_, claim_, &progress_));
+    RETURN_IF_ERROR(options_.standby ? FollowSettings() : settings_.Fill(claim_, &progress_));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
     std::erase_if(changes_,
@@ -283,10 +282,10 @@ class RestoreRun {
     StandbyState& state = claim_.standby();
     state.without_access = options_.access == AccessChoice::kSkip;
     if (notes_.settings.empty() || notes_.settings.back().ts <= notes_.to_ts)
-      return settings_.Follow(&cluster_, &state, &progress_);
+      return settings_.Follow(claim_, &state, &progress_);
     RecordedSettings newest = RecordedSettings::Of(notes_.settings.back());
     newest.keyspaces = MergeKeyspaces(settings_.keyspaces, newest.keyspaces);
-    return newest.Follow(&cluster_, &state, &progress_);
+    return newest.Follow(claim_, &state, &progress_);
   }
 
   absl::Status OpenForReads(const RestorePlan& plan) {

@@ -6,12 +6,24 @@
 #include "protocol/backup.h"
 
 namespace tikv::client {
+namespace {
+
+// Returns the first of so many consecutive ones.
+absl::StatusOr<uint64_t> ReserveTimestamps(ClusterLink* cluster, size_t count) {
+  pdpb::TsoRequest request;
+  request.set_count(static_cast<uint32_t>(count));
+  ASSIGN_OR_RETURN(const auto response, cluster->CallPd<pdpb::TsoResponse>("Tso", request));
+  const pdpb::Timestamp& last = response.timestamp();
+  return static_cast<uint64_t>((last.physical() << kLogicalBits) + last.logical()) - count + 1;
+}
+
+}  // namespace
 
 absl::Status Restorer::LoadTxn(const RestorePlan& plan, const KeyMapping& keys) {
   RestoreState& state = claim_.state();
   // They are consecutive, so that no snapshot lies between two steps.  The last is the log's.
   if (claim_.partial() && state.commit_ts == 0) {
-    ASSIGN_OR_RETURN(state.commit_ts, cluster_.ReserveTimestamps(plan.steps.size() + 1));
+    ASSIGN_OR_RETURN(state.commit_ts, ReserveTimestamps(&cluster_, plan.steps.size() + 1));
   }
   total_bytes_ = done_bytes_ = 0;
   for (const RestoreStep& step : plan.steps) {

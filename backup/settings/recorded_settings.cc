@@ -85,15 +85,15 @@ RecordedSettings RecordedSettings::Of(const SettingsNote& note) {
           .access = AccessRecord::OfSettings(note.settings)};
 }
 
-absl::Status RecordedSettings::Fill(ClusterLink* cluster, const RestoreClaim& claim,
-                                    Progress* progress) const {
-  RETURN_IF_ERROR(claim.Check());
+absl::Status RecordedSettings::Fill(const RestoreClaim& claim, Progress* progress) const {
+  RETURN_IF_ERROR(claim.Check());  // For the PD of 0.2.0.
+  ClusterLink cluster = claim.Link();
   progress->Warn(warning);
   progress->Warn(PendingDeletionsWarning(keyspaces));
-  RETURN_IF_ERROR(RestoreKeyspaces(cluster, keyspaces, progress));
-  RETURN_IF_ERROR(AccessRestorer(cluster, progress).Add(access));
-  RETURN_IF_ERROR(RestoreEtcdKeys(cluster, etcd_keys, EtcdMerge::kOverwrite, &claim));
-  return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
+  RETURN_IF_ERROR(RestoreKeyspaces(&cluster, keyspaces, progress));
+  RETURN_IF_ERROR(AccessRestorer(&cluster, progress).Add(access));
+  RETURN_IF_ERROR(RestoreEtcdKeys(&cluster, etcd_keys, EtcdMerge::kOverwrite, &claim));
+  return RestoreSettings(&cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
 absl::Status RecordedSettings::AddTo(ClusterLink* cluster, Progress* progress) const {
@@ -106,19 +106,22 @@ absl::Status RecordedSettings::AddTo(ClusterLink* cluster, Progress* progress) c
   return RestoreSettings(cluster, WithoutOtherKeyspaces(settings, present), progress);
 }
 
-absl::Status RecordedSettings::Follow(ClusterLink* cluster, StandbyState* state,
+absl::Status RecordedSettings::Follow(const RestoreClaim& claim, StandbyState* state,
                                       Progress* progress) const {
-  RETURN_IF_ERROR(FollowKeyspaces(cluster, keyspaces, progress));
+  RETURN_IF_ERROR(claim.Check());  // For the PD of 0.2.0.
+  ClusterLink cluster = claim.Link();
+  RETURN_IF_ERROR(FollowKeyspaces(&cluster, keyspaces, progress));
   state->source_has_raw |= settings.contains(kRawKeysSetting);
   state->pending_deletions = PendingDeletionsWarning(keyspaces);
-  if (!state->without_access) RETURN_IF_ERROR(AccessRestorer(cluster, progress).Follow(access));
-  return MirrorSettings(cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
+  if (!state->without_access) RETURN_IF_ERROR(AccessRestorer(&cluster, progress).Follow(access));
+  return MirrorSettings(&cluster, WithoutOtherKeyspaces(settings, keyspaces), progress);
 }
 
-absl::Status AdoptOwnSettings(ClusterLink* cluster, StandbyState* state, Progress* progress) {
-  ASSIGN_OR_RETURN(const RecordedSettings own, RecordedSettings::OfCluster(cluster));
-  RETURN_IF_ERROR(AccessRestorer(cluster, progress).Adopt(own.access));
-  return own.Follow(cluster, state, progress);
+absl::Status AdoptOwnSettings(const RestoreClaim& claim, StandbyState* state, Progress* progress) {
+  ClusterLink cluster = claim.Link();
+  ASSIGN_OR_RETURN(const RecordedSettings own, RecordedSettings::OfCluster(&cluster));
+  RETURN_IF_ERROR(AccessRestorer(&cluster, progress).Adopt(own.access));
+  return own.Follow(claim, state, progress);
 }
 
 }  // namespace tikv::client

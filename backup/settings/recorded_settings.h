@@ -26,11 +26,11 @@ struct RecordedSettings {
   static RecordedSettings Of(const SettingsNote& note);
 
   // For a cluster behind a fence.
-  absl::Status Fill(ClusterLink* cluster, const RestoreClaim& claim, Progress* progress) const;
+  absl::Status Fill(const RestoreClaim& claim, Progress* progress) const;
   // For a cluster that serves.  Its keyspaces stay as they are.
   absl::Status AddTo(ClusterLink* cluster, Progress* progress) const;
   // For a standby, again and again.  Updates `state`, but does not save it.
-  absl::Status Follow(ClusterLink* cluster, StandbyState* state, Progress* progress) const;
+  absl::Status Follow(const RestoreClaim& claim, StandbyState* state, Progress* progress) const;
 
   nlohmann::json keyspaces;
   nlohmann::json settings;
@@ -41,6 +41,6 @@ struct RecordedSettings {
 
 // For a former primary: counts its settings as its successor's, so that what is revoked or deleted
 // there goes here too.
-absl::Status AdoptOwnSettings(ClusterLink* cluster, StandbyState* state, Progress* progress);
+absl::Status AdoptOwnSettings(const RestoreClaim& claim, StandbyState* state, Progress* progress);
 
 }  // namespace tikv::client

@@ -12,6 +12,8 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/http/message.h"
+#include "proto/extension_fields.h"
+#include "proto/extensions.pb.h"
 #include "proto/resource_manager.pb.h"
 
 namespace tikv::client {
@@ -54,12 +56,20 @@ absl::Status ReadKeyspaceGroups(ClusterLink* cluster, Json* items) {
   return absl::OkStatus();
 }
 
+void DeclareClaim(const ClusterLink& cluster, google::protobuf::Message* request) {
+  if (!cluster.claim()) return;
+  replicapb::ClaimFields fields;
+  fields.set_token(std::to_string(*cluster.claim()));
+  Extend(request, fields);
+}
+
 absl::Status AddResourceGroup(ClusterLink* cluster, const Json& item,
                               std::optional<uint32_t> new_keyspace) {
   resource_manager::PutResourceGroupRequest request;
   if (!request.mutable_group()->ParseFromString(Unhex(CellOf(item)).value_or("")))
     return DataLoss("it is malformed");
   if (new_keyspace) request.mutable_group()->mutable_keyspace_id()->set_value(*new_keyspace);
+  DeclareClaim(*cluster, &request);
   return cluster
       ->CallPdService<resource_manager::PutResourceGroupResponse>(
           "/resource_manager.ResourceManager/AddResourceGroup", request)
@@ -76,6 +86,7 @@ absl::Status DeleteGroup(ClusterLink* cluster, const std::string& name,
   resource_manager::DeleteResourceGroupRequest request;
   request.set_resource_group_name(name);
   if (keyspace) request.mutable_keyspace_id()->set_value(*keyspace);
+  DeclareClaim(*cluster, &request);
   return cluster
       ->CallPdService<resource_manager::DeleteResourceGroupResponse>(
           "/resource_manager.ResourceManager/DeleteResourceGroup", request)
@@ -222,7 +233,7 @@ absl::Status WarnIfRefused(const absl::Status& status, const SettingKind& kind,
   absl::Status described =
       Annotate(status, fmt::format("the {} {} was not {}", kind.noun, Printable(name), done));
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-      absl::IsPermissionDenied(status))
+      absl::IsPermissionDenied(status) || absl::IsAborted(status))
     return described;
   if (!status.ok()) progress->Warn(std::string(Message(described)));
   return absl::OkStatus();

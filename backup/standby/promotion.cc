@@ -1,8 +1,8 @@
 // PromoteStandby: the standby's side of repository/handshake.h.
 #include "backup/log/demotion.h"
 #include "backup/restore/restore.h"
-#include "backup/settings/etcd_keys.h"
 #include "backup/standby/standby_run.h"
+#include "backup/standby/unlogged_data.h"
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/encryption/crypto.h"
@@ -366,7 +366,8 @@ class Promoter {
     if (!detached && !promotion.clean())
       progress_.Warn(fmt::format("the log ends at {}; later commits of the old primary are lost",
                                  TimeText(promotion.ts)));
-    RETURN_IF_ERROR(LoadUnloggedData(promotion, detached));
+    ASSIGN_OR_RETURN(const bool reaches_bucket,
+                     LoadUnloggedData(&cluster_, &repository_, &run_, promotion, &progress_));
     progress_.Warn(standby().pending_deletions);
     WarnOfInexact(state().inexact, &progress_);
     if (!detached && !promotion.clean()) RETURN_IF_ERROR(RecordInexactRanges(promotion.ts + 1));
@@ -382,7 +383,7 @@ class Promoter {
     state().warnings = progress_.Warnings();
     state().ts = promotion.ts;
     RETURN_IF_ERROR(run_.claim().Finish(promotion.epoch));
-    if (reaches_bucket_) catalog_.Unpin(state().source, cluster_.id()).IgnoreError();
+    if (reaches_bucket) catalog_.Unpin(state().source, cluster_.id()).IgnoreError();
     return absl::OkStatus();
   }
 
@@ -395,81 +396,6 @@ class Promoter {
     return InheritChanges(&cluster_, changes, ts);
   }
 
-  // Newest first.  After a handshake, that is the one with the primary's final state.
-  absl::StatusOr<std::vector<Manifest>> LastBackups(const Promotion& promotion) {
-    if (!promotion.backup.name.empty()) {
-      const absl::StatusOr<Manifest> last = catalog_.Read(state().source, promotion.backup);
-      if (last.ok() && last->only.empty()) return std::vector{*last};
-    }
-    ASSIGN_OR_RETURN(Catalog catalog, catalog_.Load(state().source));
-    std::erase_if(catalog.abandoned,
-                  [&](const auto& named) { return named.second.generation != state().generation; });
-    catalog.complete.merge(catalog.abandoned);
-    std::vector<Manifest> backups;
-    for (const Manifest* backup : catalog.ByTime()) {
-      if (backup->generation <= state().generation && !catalog.IsMarked(*backup))
-        backups.push_back(*backup);
-    }
-    std::ranges::reverse(backups);
-    return backups;
-  }
-
-  // Raw keys and etcd keys.  A backup that is damaged or out of reach must not keep clients out for
-  // good.
-  absl::Status LoadUnloggedData(const Promotion& promotion, bool detached) {
-    absl::StatusOr<std::vector<Manifest>> found = LastBackups(promotion);
-    reaches_bucket_ = found.ok();
-    if (!detached) RETURN_IF_ERROR(found.status());
-    bool has_raw = false, has_etcd_keys = false, is_final = false;
-    for (const Manifest& backup : std::move(found).value_or(std::vector<Manifest>())) {
-      is_final |= backup.Id() == promotion.backup && backup.only.empty();
-      const bool gives_raw =
-          !has_raw && backup.parts.contains(kRawPart) && backup.ts > standby().raw_ts;
-      if (!gives_raw && (has_etcd_keys || !backup.has_etcd_keys)) continue;
-      const absl::Status present = gives_raw ? repository_.CheckPresent(backup) : absl::OkStatus();
-      const absl::StatusOr<BackupDetails> details =
-          present.ok() ? repository_.ReadDetails(backup) : present;
-      if (StandbyRun::MayPass(details.status())) return details.status();
-      if (!details.ok()) {
-        progress_.Warn(fmt::format("the raw keys and etcd keys of backup {} cannot be used: {}",
-                                   backup.name, Message(details.status())));
-        continue;
-      }
-      if (backup.has_etcd_keys && !std::exchange(has_etcd_keys, true))
-        RETURN_IF_ERROR(LoadEtcdKeys(backup, *details, promotion));
-      if (!gives_raw) continue;
-      standby().source_has_raw |= backup.parts.at(kRawPart).size > 0;
-      // Older stores would delete the long values of transactions too.
-      if (cluster_.can_hand_over()) {
-        RETURN_IF_ERROR(run_.applier().ApplyRaw(backup));
-      } else if (standby().source_has_raw) {
-        progress_.Warn(
-            fmt::format("the raw keys of backup {} are not loaded, since that needs the cluster "
-                        "format of 0.3.0",
-                        backup.name));
-      }
-      has_raw = true;
-    }
-    if (standby().source_has_raw && !(is_final && cluster_.can_hand_over()))
-      progress_.Warn(standby().raw_ts == 0 ? "the primary had raw keys, which this cluster lacks"
-                                           : fmt::format("raw keys have no log, and are as of {}",
-                                                         TimeText(standby().raw_ts)));
-    return absl::OkStatus();
-  }
-
-  absl::Status LoadEtcdKeys(const Manifest& backup, const BackupDetails& details,
-                            const Promotion& promotion) {
-    if (!details.etcd_keys.empty() && backup.Id() != promotion.backup)
-      progress_.Warn(fmt::format("etcd keys have no log, and are as of {}", TimeText(backup.ts)));
-    if (promotion.successor == 0 && !details.etcd_keys.empty()) {
-      standby().detaching = true;
-      RETURN_IF_ERROR(run_.claim().Save());
-    }
-    return RestoreEtcdKeys(
-        &cluster_, details.etcd_keys,
-        standby().HasFormerEtcdKeys() ? EtcdMerge::kMirror : EtcdMerge::kOverwrite, &run_.claim());
-  }
-
   static constexpr Duration kHandshakePoll = std::chrono::milliseconds(100);
 
   ClusterLink& cluster_;
@@ -479,7 +405,6 @@ class Promoter {
   Clock& clock_ = cluster_.clock();
   CatalogStore& catalog_ = repository_.catalog();
   StandbyRun run_;
-  bool reaches_bucket_ = false;
 };
 
 }  // namespace

@@ -30,8 +30,7 @@ absl::Status StandbyApplier::ApplyLog(const LogIndex& index, uint64_t ts) {
 
 absl::Status StandbyApplier::FollowSettings(const SettingsNote& note) {
   if (note.ts == settings_ts_) return absl::OkStatus();
-  RETURN_IF_ERROR(claim_.Check());  // A promotion may have come while the bucket was read.
-  RETURN_IF_ERROR(RecordedSettings::Of(note).Follow(&cluster_, &standby(), &progress_));
+  RETURN_IF_ERROR(RecordedSettings::Of(note).Follow(claim_, &standby(), &progress_));
   RETURN_IF_ERROR(claim_.Save());
   settings_ts_ = note.ts;
   return absl::OkStatus();

@@ -57,7 +57,7 @@ absl::Status StandbyRun::TakeOver(absl::FunctionRef<absl::Status()> prepare) {
 }
 
 absl::Status StandbyRun::AdoptSettings() {
-  RETURN_IF_ERROR(AdoptOwnSettings(&cluster_, &standby(), &progress_));
+  RETURN_IF_ERROR(AdoptOwnSettings(claim_, &standby(), &progress_));
   cluster_.ReleaseGc(protocol::kLogGcHolder);
   cluster_.ReleaseGc(ChainHolder(repository_));
   standby().origin = StandbyOrigin::kDemoted;

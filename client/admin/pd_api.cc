@@ -25,12 +25,14 @@ absl::Status RefusalOf(const http::Response& response) {
   const nlohmann::json& text = body.is_string() ? body : MemberOf(body, "msg");
   std::string message = text.is_string() ? text.get<std::string>() : response.body.substr(0, 500);
   while (message.ends_with('\n')) message.pop_back();
+  const auto header = http::FindHeader(response.headers, protocol::kReasonHeader);
+  const protocol::Reason reason = protocol::ParseReason(header.value_or(""));
+  if (reason == protocol::Reasons::TAKEN_OVER) return Aborted("{}", message);
   absl::Status refusal(response.status == 403 ? absl::StatusCode::kPermissionDenied
                                               : absl::StatusCode::kFailedPrecondition,
                        fmt::format("PD answered {}: {}", response.status, message));
   refusal.SetPayload(kHttpStatusPayload, absl::Cord(std::to_string(response.status)));
-  const auto reason = http::FindHeader(response.headers, protocol::kReasonHeader);
-  return reason ? protocol::WithReason(protocol::ParseReason(*reason), refusal) : refusal;
+  return header ? protocol::WithReason(reason, refusal) : refusal;
 }
 
 bool PdAnswered(const absl::Status& status, int http_status) {

@@ -39,7 +39,8 @@ struct PdApi {
   std::chrono::milliseconds timeout;
 };
 
-// For an answer other than 200: PermissionDenied for 403, else FailedPrecondition.
+// For an answer other than 200: PermissionDenied for 403, Aborted for the reason TAKEN_OVER, and
+// else FailedPrecondition.
 absl::Status RefusalOf(const http::Response& response);
 bool PdAnswered(const absl::Status& status, int http_status);
 

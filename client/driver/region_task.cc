@@ -20,7 +20,7 @@ absl::Status StatusOfFinal(const errorpb::Error& e) {
   protocol::Reason reason = protocol::ReasonOf(e, e.message());
   if (auto refusal = RefusalFor(reason, e.message())) return *std::move(refusal);
   if (e.has_raft_entry_too_large()) reason = protocol::Reasons::REQUEST_TOO_LARGE;
-  if (protocol::IsStandbyToken(e.flashbackinprogress().flashback_start_ts()))
+  if (protocol::FenceOf(e.flashbackinprogress()) == protocol::FenceKind::kStandby)
     reason = protocol::Reasons::READ_ONLY;
   return InvalidRequest(reason, e.message());
 }

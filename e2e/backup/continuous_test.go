@@ -190,7 +190,8 @@ func TestContinuousBackupOfLargeTransactions(t *testing.T) {
 
 func TestContinuousBackupEndsAtARollback(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"all": "PD has no record", "stores": "lacks its last row", "restarted stores": "there was a recovery"} {
+	for name, want := range map[string]string{"all": "PD has no record", "stores": "lacks its last row",
+		"stores, same value": "lacks its last row", "restarted stores": "there was a recovery"} {
 		t.Run(name, func(t *testing.T) {
 			url := t.TempDir()
 			source, target := single(t, allow(url)+quickFeed), single(t, allow(url))
@@ -205,7 +206,11 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 			if name == "restarted stores" {
 				source.crash()
 			}
-			source.ctl("txn", "put", "b", "spoiled")
+			lost := "spoiled"
+			if name == "stores, same value" {
+				lost = "1"
+			}
+			source.ctl("txn", "put", "b", lost)
 			source.awaitLog(writer)
 			rollBack()
 			source.ctl("txn", "put", "c", "2")

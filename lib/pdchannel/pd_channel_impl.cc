@@ -18,6 +18,7 @@ rpc::CallOptions OptionsFor(Duration timeout, Executor* strand) {
 bool WorthAnotherLeader(const absl::Status& status) {
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status))
     return true;
+  // Our PD answers with those codes, but the original has only these words.
   const std::string_view text = Message(status);
   for (std::string_view hint : {"not leader", "no leader", "not served", "not primary"}) {
     if (text.find(hint) != std::string_view::npos) return true;

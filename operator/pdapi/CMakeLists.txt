@@ -4,7 +4,7 @@ tikv_library(NAME operator_pdapi_picture COLD
   DEPS lib_base absl::time)
 tikv_library(NAME operator_pdapi COLD
   SOURCES client.cc read.cc
-  DEPS operator_api operator_pdapi_picture lib_config lib_http)
+  DEPS operator_api operator_pdapi_picture lib_config lib_http protocol)
 
 tikv_test(NAME operator_pdapi_test
   SOURCES pdapi_test.cc

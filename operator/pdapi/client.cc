@@ -6,9 +6,12 @@
 #include "lib/base/status.h"
 #include "lib/http/message.h"
 #include "operator/pdapi/read.h"
+#include "protocol/reason.h"
 
 namespace tikv_operator::pdapi {
 namespace {
+
+namespace protocol = tikv::protocol;
 
 using api::Json;
 using tikv::http::Response;
@@ -113,8 +116,11 @@ absl::StatusOr<Response> Send(tikv::http::Client* http, const std::string& pd,
 constexpr size_t kShown = 300;  // Of an answer.
 
 absl::Status Refusal(const Request& request, const Response& response) {
-  return tikv::FailedPrecondition("PD answers {} {} with {}: {}", request.method, request.path,
-                                  response.status, response.body.substr(0, kShown));
+  const absl::Status refusal =
+      tikv::FailedPrecondition("PD answers {} {} with {}: {}", request.method, request.path,
+                               response.status, response.body.substr(0, kShown));
+  const auto reason = tikv::http::FindHeader(response.headers, protocol::kReasonHeader);
+  return reason ? protocol::WithReason(protocol::ParseReason(*reason), refusal) : refusal;
 }
 
 // A look at PD, request by request.
@@ -135,9 +141,8 @@ class PictureReader {
     RETURN_IF_ERROR(Get("config", ReadConfig));
     const absl::Status stores = Get("stores?state=0&state=1&state=2", ReadStores);
     // So it answers while no store has ever come.
-    const bool none =
-        std::string(tikv::Message(stores)).find("not bootstrapped") != std::string::npos;
-    if (none) return std::move(picture_);
+    if (!stores.ok() && protocol::ReasonOf(stores) == protocol::Reasons::NOT_BOOTSTRAPPED)
+      return std::move(picture_);
     RETURN_IF_ERROR(stores);
     RETURN_IF_ERROR(
         GetIfThere(fmt::format("scheduler-config/{}/list", kEvictLeaders), ReadEvicting));

@@ -5,7 +5,7 @@ tikv_library(NAME pd_cluster PCH proto
     recovery_runner.cc region_cache.cc region_jobs.cc region_mirror.cc region_registry.cc replication_mode.cc
     rule_registry.cc safe_point_registry.cc scheduler_registry.cc scheduling_loop.cc settings.cc state.cc stop_check.cc stop_reservations.cc
     store_registry.cc stored_state.cc tidb_keys.cc writer.cc
-    key_kind_registry.cc lookup_guard.cc rollbacks.cc
+    key_kind_registry.cc lookup_guard.cc restore_claim.cc rollbacks.cc
     access_registry.cc enforcement.cc storage_meter.cc tenants.cc traffic_meter.cc
   DEPS pd_recovery pd_schedule pd_meta pd_port lib_config lib_env lib_engine lib_metrics lib_pdchannel protocol)
 
@@ -17,6 +17,6 @@ tikv_test(NAME pd_cluster_test PCH proto
     region_cache_test.cc region_registry_test.cc replication_mode_test.cc
     rule_registry_test.cc safe_point_registry_test.cc scheduler_registry_test.cc
     scheduling_loop_test.cc settings_test.cc stop_check_test.cc stop_reservations_test.cc store_registry_test.cc writer_test.cc
-    key_kind_registry_test.cc rollbacks_test.cc
+    key_kind_registry_test.cc restore_claim_test.cc rollbacks_test.cc
     access_registry_test.cc storage_meter_test.cc tenants_test.cc
   DEPS pd_cluster lib_engine_mem lib_sim)

@@ -74,7 +74,7 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
       if (RegionError error = OpenFile(name, read.view)) return Fail(std::move(error));
     }
     // A standby imports all the time, and has neither backups nor watches to tell.
-    if (protocol::IsStandbyToken(job_.header.flashback_ts)) return WriteNextChunk();
+    if (read.view.region().fence == protocol::FenceKind::kStandby) return WriteNextChunk();
     std::optional<protocol::RangeChange> change = ChangeOfFiles();
     if (ports_.changes == nullptr || change == announced_) return WriteNextChunk();
     if (announced_)

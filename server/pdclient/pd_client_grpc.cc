@@ -1,6 +1,5 @@
 #include "server/pdclient/pd_client_grpc.h"
 
-#include <absl/strings/match.h>
 #include <fmt/core.h>
 
 #include <chrono>
@@ -9,6 +8,7 @@
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"
 #include "protocol/caller.h"
+#include "protocol/reason.h"
 
 namespace tikv::server {
 namespace {
@@ -128,11 +128,8 @@ void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> 
       "get_store", "GetStore", std::move(request),
       [id, observer = store_observer_,
        done = std::move(done)](absl::StatusOr<pdpb::GetStoreResponse> reply) mutable {
-        // PD has no type for this error.
-        if (absl::IsUnknown(reply.status()) &&
-            absl::StrContains(reply.status().message(), "not found")) {
+        if (!reply.ok() && protocol::ReasonOf(reply.status()) == protocol::Reasons::STORE_NOT_FOUND)
           return std::move(done)(NotFound("{}", Message(reply.status())));
-        }
         if (!reply.ok()) return std::move(done)(reply.status());
         if (!reply->has_store())
           return std::move(done)(NotFound("store {} not found in PD", id.value));

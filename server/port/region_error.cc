@@ -177,6 +177,7 @@ RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts,
   }
   e.error_->mutable_flashbackinprogress()->set_region_id(region.value);
   e.error_->mutable_flashbackinprogress()->set_flashback_start_ts(start_ts);
+  protocol::DeclareFence(e.error_->mutable_flashbackinprogress(), fence);
   return e;
 }
 

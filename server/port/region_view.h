@@ -26,6 +26,7 @@ struct RegionRange {
   uint64_t conf_ver = 0;
   uint64_t version = 0;
   uint64_t term = 0;
+  protocol::FenceKind fence = protocol::FenceKind::kNone;
   // Turns false, for good, before anything about the region changes that a reader must not miss
   // (range, leadership, data deleted).
   mutable std::atomic<bool> current{true};

@@ -99,8 +99,8 @@ struct RequestHeader {
   // Not 0: it is a step of the flashback with this start timestamp, or of the restore whose fence
   // has this token (protocol/fence.h).
   uint64_t flashback_ts = 0;
-  protocol::FenceKind fence_kind =
-      protocol::FenceKind::kNone;     // That it sets or lifts, if declared.
+  // If declared: the kind of fence that it sets or lifts, or that its write needs.
+  protocol::FenceKind fence_kind = protocol::FenceKind::kNone;
   bool passes_restore_fence = false;  // Whatever its token.
   bool passes_standby_fence = false;  // It concerns only versions up to the standby's position.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once

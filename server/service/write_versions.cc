@@ -31,7 +31,7 @@ class VersionWrites {
 };
 
 absl::StatusOr<std::vector<WriteCommand>> CommandsOf(const WriteVersionsRequest& request) {
-  if (!protocol::IsStandbyToken(request.fence()) || request.regions().empty())
+  if (!protocol::IsFenceToken(request.fence()) || request.regions().empty())
     return InvalidArgument("WriteVersions needs regions, and the token of a standby's fence");
   std::vector<WriteCommand> commands;
   for (const auto& region : request.regions()) {
@@ -69,6 +69,7 @@ void ServeWriteVersions(const RequestGate* gate, ReplicatedEngine* engine,
     context.mutable_peer()->set_id(region.peer_id());
     RequestHeader header = gate->Header(context);
     header.flashback_ts = request.fence();
+    header.fence_kind = protocol::FenceKind::kStandby;
     engine->AsyncWrite(header, std::move((*commands)[i]),
                        [writes, i](const WriteResult& result) { writes->OnWritten(i, result); });
   }

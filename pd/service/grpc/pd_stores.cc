@@ -119,7 +119,8 @@ void GetStore(Cluster* cluster, const pdpb::GetStoreRequest& request,
   });
   if (!found) {
     return reply.HeaderError(pdpb::UNKNOWN,
-                             fmt::format("invalid store ID {}, not found", request.store_id()));
+                             fmt::format("invalid store ID {}, not found", request.store_id()),
+                             protocol::Reasons::STORE_NOT_FOUND);
   }
   SendRead(cluster, std::move(reply), std::move(r));
 }

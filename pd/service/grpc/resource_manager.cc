@@ -3,10 +3,13 @@
 #include <utility>
 
 #include "lib/base/status.h"
+#include "pd/cluster/restore_claim.h"
 #include "pd/resource/active_groups.h"
 #include "pd/resource/groups.h"
 #include "pd/service/grpc/pd_service.h"
 #include "pd/service/grpc/stream_backlog.h"
+#include "proto/extension_fields.h"
+#include "proto/extensions.pb.h"
 #include "proto/resource_manager.pb.h"
 
 namespace tikv::pd {
@@ -51,13 +54,22 @@ Callback<absl::Status> AnswerGroupChange(rpc::Responder<Response> responder) {
   };
 }
 
+absl::Status CheckDeclaredClaim(Cluster* cluster, const google::protobuf::Message& request) {
+  const std::string token = ExtensionOf<replicapb::ClaimFields>(request).token();
+  return token.empty() ? absl::OkStatus() : CheckRestoreClaim(cluster->host().meta, token);
+}
+
 void PutGroup(Cluster* cluster, const rm::PutResourceGroupRequest& request,
               rpc::Responder<rm::PutResourceGroupResponse> responder) {
+  if (const absl::Status s = CheckDeclaredClaim(cluster, request); !s.ok())
+    return responder.Fail(s);
   PutResourceGroup(cluster, request.group(), AnswerGroupChange(std::move(responder)));
 }
 
 void DeleteGroup(Cluster* cluster, const rm::DeleteResourceGroupRequest& request,
                  rpc::Responder<rm::DeleteResourceGroupResponse> responder) {
+  if (const absl::Status s = CheckDeclaredClaim(cluster, request); !s.ok())
+    return responder.Fail(s);
   DeleteResourceGroup(cluster, GroupKeyspace(request), request.resource_group_name(),
                       AnswerGroupChange(std::move(responder)));
 }

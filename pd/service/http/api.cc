@@ -7,7 +7,9 @@
 #include "lib/base/status.h"
 #include "lib/config/json_error.h"
 #include "lib/env/executor.h"
+#include "pd/cluster/restore_claim.h"
 #include "pd/core/json.h"
+#include "protocol/backup.h"
 
 namespace tikv::pd {
 namespace {
@@ -41,6 +43,16 @@ std::string GoJsonError(std::string_view body) {
   const bool opens = body[at] == '{' || body[at] == '[' || body[at] == '"';
   if (opens) return "invalid JSON at " + config::FindJsonError(body).ToString();
   return fmt::format("invalid character '{}' looking for beginning of value", body[at]);
+}
+
+// False once the call has been refused.
+bool HoldsClaim(meta::MetaStore* meta, HttpCall* call) {
+  const auto token = call->request().Header(protocol::kClaimHeader);
+  const absl::Status held = token ? CheckRestoreClaim(meta, *token) : absl::OkStatus();
+  if (held.ok()) return true;
+  call->DeclareReason(protocol::DeclaredReason(held));
+  call->Error(held, 409);
+  return false;
 }
 
 }  // namespace
@@ -187,8 +199,10 @@ void Api::Route(std::string_view method, std::string_view path, Served served, H
                     if (concurrency != nullptr) call->under_way_ = concurrency->Begin();
                     if (served != Served::kHere && !cluster().serving()) return Redirect(call);
                     if (served == Served::kCluster && !cluster().bootstrapped()) {
+                      call->DeclareReason(protocol::Reasons::NOT_BOOTSTRAPPED);
                       return call->Message(kNotBootstrapped, 500);
                     }
+                    if (served != Served::kHere && !HoldsClaim(&meta(), call.get())) return;
                     // What changes the state is answered when the change is durable.
                     const bool reads = served != Served::kHere && call->request().method == "GET";
                     if (reads) call->DependOn(&cluster());

@@ -61,6 +61,7 @@ std::shared_ptr<RegionRange> Lease::NewRange() const {
   range->conf_ver = region.region_epoch().conf_ver();
   range->version = region.region_epoch().version();
   range->term = peer_.term();
+  range->fence = protocol::FenceOf(region);
   range->since = views_since_;
   range->flow = read_flow_;
   return range;

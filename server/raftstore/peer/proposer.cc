@@ -77,6 +77,9 @@ RegionError Proposer::CheckWrite(const RequestHeader& header, const WriteCommand
   if (RegionError e = peer_.CheckHeader(header, CheckKind::kLeaderRequest)) return e;
   if (peer_.applier().frozen()) return RegionError::Merging(peer_.region_id());
   if (RegionError e = CheckFlashback(header, peer_.region())) return e;
+  if (header.fence_kind != protocol::FenceKind::kNone &&
+      header.fence_kind != protocol::FenceOf(peer_.region()))
+    return RegionError::FlashbackNotPrepared(peer_.region_id());
   if (const std::string* key = KeyOutside(command, peer_.region())) {
     return RegionError::KeyNotInRegion(*key, peer_.region_id(), peer_.region().start_key(),
                                        peer_.region().end_key());
@@ -132,10 +135,10 @@ void Proposer::Write(const RequestHeader& header, WriteCommand command,
 RegionError Proposer::CheckAdmin(const RequestHeader& header) const {
   if (RegionError e = peer_.CheckHeader(header, CheckKind::kLeaderRequest)) return e;
   if (peer_.merge() != nullptr) return RegionError::Merging(peer_.region_id());
-  // A restore fence lets splits through, and gives way to a higher token.
+  // A fence lets splits through, and gives way to a token that outranks it.
   RequestHeader admin = header;
   admin.passes_restore_fence =
-      header.flashback_ts == 0 || header.flashback_ts > peer_.region().flashback_start_ts();
+      header.flashback_ts == 0 || protocol::Outranks(header.flashback_ts, peer_.region());
   return CheckFlashback(admin, peer_.region());
 }
 

@@ -58,7 +58,7 @@ bool CommandTask::IsClosed() {
 void CommandTask::Start() {
   if (IsClosed()) return Read();
   // A standby raises the safe points before it deletes a range that it will load anew.
-  if (protocol::IsStandbyToken(header_.flashback_ts)) {
+  if (protocol::IsFenceToken(header_.flashback_ts)) {
     on_caller_ = false;
     return RefreshSafePoints([this] { CheckTimestamps(); });
   }
@@ -417,7 +417,8 @@ void CommandTask::Fail(StorageError error) {
   // deny.
   const bool settles_keys = plan_.access == Access::kSettle && !plan_.range;
   if (error.is_region() && header_.flashback_ts == 0 && !settles_keys &&
-      protocol::IsStandbyToken(error.region().proto().flashbackinprogress().flashback_start_ts()))
+      protocol::FenceOf(error.region().proto().flashbackinprogress()) ==
+          protocol::FenceKind::kStandby)
     return OnStandbyFence();
   command_->Fail(std::move(error));
 }
