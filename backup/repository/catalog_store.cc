@@ -28,6 +28,10 @@ std::string MarksPath(uint64_t cluster_id) { return fmt::format("{}/.damaged", c
 std::string MarkPath(const Manifest& backup) {
   return fmt::format("{}/{}-{}", MarksPath(backup.cluster_id), backup.ts, backup.name);
 }
+// The name may be used again.
+std::string ClosedPath(const Manifest& backup) {
+  return fmt::format("{}/closed-{}", backup.Folder(), backup.ts);
+}
 
 LogIndex IndexOf(const std::vector<PieceId>& pieces, const Succession& succession) {
   std::vector<PieceId> valid;
@@ -177,6 +181,17 @@ absl::Status CatalogStore::Mark(const Manifest& backup, const absl::Status& why)
 absl::Status CatalogStore::Unmark(const Manifest& backup) {
   DropSummary(backup.cluster_id);
   return store_.Remove(MarkPath(backup));
+}
+
+absl::Status CatalogStore::Close(const Manifest& backup) {
+  return store_.Put(ClosedPath(backup), "");
+}
+
+absl::StatusOr<bool> CatalogStore::IsClosed(const Manifest& backup) {
+  const absl::Status found = store_.Get(ClosedPath(backup), kMaxManifestBytes).status();
+  if (absl::IsNotFound(found)) return false;
+  RETURN_IF_ERROR(found);
+  return true;
 }
 
 absl::StatusOr<std::vector<PieceId>> CatalogStore::ListPieces(uint64_t cluster_id, uint64_t ts) {

@@ -49,6 +49,11 @@ class CatalogStore {
   absl::Status Mark(const Manifest& backup, const absl::Status& why);
   absl::Status Unmark(const Manifest& backup);
 
+  // Keeps new increments from building on a backup that is about to be pruned.  The mark goes with
+  // the backup.
+  absl::Status Close(const Manifest& backup);
+  absl::StatusOr<bool> IsClosed(const Manifest& backup);
+
   // At least the pieces that end at `ts` or later.  With a `generation`, as if that had never
   // ended, so that a reader stays within one history.
   absl::StatusOr<LogIndex> LoadLog(uint64_t cluster_id, uint64_t ts,

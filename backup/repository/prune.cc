@@ -1,6 +1,7 @@
 #include "backup/repository/prune.h"
 
 #include <algorithm>
+#include <set>
 
 #include "backup/repository/log_store.h"
 #include "client/txn/context.h"
@@ -11,6 +12,21 @@ namespace {
 
 bool IsRetired(uint64_t last_ts, WallTime now) {
   return std::cmp_less_equal(PhysicalMs(last_ts), (now - std::chrono::days(7)).millis());
+}
+
+using ClosedBackups = std::set<std::pair<uint64_t, std::string>>;
+
+// False if all were in `closed` already.
+absl::StatusOr<bool> CloseAll(Repository* repository, const std::vector<const Manifest*>& backups,
+                              ClosedBackups* closed) {
+  const size_t before = closed->size();
+  for (const Manifest* backup : backups) {
+    if (!closed->emplace(backup->ts, backup->name).second) continue;
+    // Removing backups is the way out of a full disk.
+    if (const absl::Status s = repository->catalog().Close(*backup); !absl::IsResourceExhausted(s))
+      RETURN_IF_ERROR(Annotate(s, "cannot remove backup " + backup->name));
+  }
+  return closed->size() > before;
 }
 
 // A copy may be restored while the original lives on, and must not prune the original's backups.
@@ -27,16 +43,26 @@ absl::Status PrunePredecessor(uint64_t cluster_id, Repository* repository,
 absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* catalog,
                                                const Retention& retention, WallTime now,
                                                bool dry_run, Progress* progress) {
+  std::map<std::string, bool> checked;
   const auto is_intact = [&](const Manifest& backup) {
+    if (checked.contains(backup.name)) return checked.at(backup.name);
     const absl::Status present = catalog->IsMarked(backup) ? DataLoss("it is marked as damaged")
                                                            : repository->CheckPresent(backup);
     if (!present.ok())
       progress->Note(
           fmt::format("backup {} does not count as good: {}", backup.name, Message(present)));
-    return present.ok();
+    return checked[backup.name] = present.ok();
   };
+  // An increment shows itself first, and then looks whether its parent is closed.  So either it
+  // gives way, or a listing after the closing has it.
+  std::vector<const Manifest*> expired = catalog->Expired(retention, now, is_intact);
+  for (ClosedBackups closed; !dry_run; expired = catalog->Expired(retention, now, is_intact)) {
+    ASSIGN_OR_RETURN(const bool has_closed_more, CloseAll(repository, expired, &closed));
+    if (!has_closed_more) break;
+    ASSIGN_OR_RETURN(*catalog, repository->catalog().Load(catalog->cluster_id));
+  }
   std::vector<std::string> names;
-  for (const Manifest* backup : catalog->Expired(retention, now, is_intact)) {
+  for (const Manifest* backup : expired) {
     const std::string& name = names.emplace_back(backup->name);
     if (!dry_run)
       RETURN_IF_ERROR(Annotate(repository->Remove(*backup), "cannot remove backup " + name));

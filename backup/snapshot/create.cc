@@ -20,6 +20,8 @@ std::string TimeName(uint64_t ts) {
   return name;
 }
 
+BackupId BaseOf(const Manifest& backup) { return backup.incremental() ? backup.base : backup.Id(); }
+
 // Files that are damaged or archived end a chain.  Other errors may pass.
 absl::Status AsEndOfChain(const absl::Status& status) {
   const bool lasting = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
@@ -160,7 +162,7 @@ class BackupRun {
     increment.requested = true;
     increment.parent = parent.name;
     increment.parent_ts = parent.ts;
-    increment.base = parent.incremental() ? parent.base : parent.Id();
+    increment.base = BaseOf(parent);
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
     ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
@@ -228,7 +230,7 @@ class BackupRun {
     RETURN_IF_ERROR(
         registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
     RETURN_IF_ERROR(repository_.Begin(backup));
-    if (parent != nullptr) RETURN_IF_ERROR(GiveWayToNewChain(backup));
+    if (parent != nullptr) RETURN_IF_ERROR(GiveWayToNewChain(backup, *parent));
     if (options_.name.empty())
       progress_.Note(fmt::format(
           "{} backup as of {}; if it is interrupted, resume it with --name {}",
@@ -237,12 +239,11 @@ class BackupRun {
   }
 
   // A run that begins a chain prunes the old one, unless it sees an increment under way there.  If
-  // it has committed already, it may have looked too early to see this one.
-  absl::Status GiveWayToNewChain(const Manifest& increment) {
+  // it has closed the parent already, it may have looked too early to see this one.
+  absl::Status GiveWayToNewChain(const Manifest& increment, const Manifest& parent) {
+    ASSIGN_OR_RETURN(const bool closed, catalog_.IsClosed(parent));
     ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
-    const Manifest& latest = backups[kTxnPart];
-    if ((latest.incremental() ? latest.base : latest.Id()) == increment.base)
-      return absl::OkStatus();
+    if (!closed && BaseOf(backups[kTxnPart]) == increment.base) return absl::OkStatus();
     RETURN_IF_ERROR(repository_.CheckClaim(increment));
     RETURN_IF_ERROR(repository_.Remove(increment));
     return OutOfRange("another run has begun a new chain");
@@ -281,7 +282,8 @@ class BackupRun {
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     const BackupId previous = latest[backup.Kind()].Id();
     const bool leads =
-        backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain);
+        backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain &&
+                                     backup.ts > BaseOf(latest[backup.Kind()]).ts);
     RETURN_IF_ERROR(repository_.CheckClaim(backup));
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
