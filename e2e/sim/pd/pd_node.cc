@@ -11,6 +11,8 @@
 #include "lib/rpc/sim/service.h"
 #include "pd/node/join.h"
 #include "pd/service/http/api.h"
+#include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::sim {
 namespace {
@@ -147,10 +149,13 @@ void PdNode::Process::ServeRest() {
     request.method = TakeUntil(&text, ' ');
     request.target = TakeUntil(&text, ' ');
     request.body = text;
+    if (const auto claim = call.context().Find(kRestClaimKey))
+      request.headers.emplace_back(protocol::kClaimHeader, *claim);
     router.Route(
         std::move(request),
         http::Responder([responder = std::move(responder)](const http::Response& r) mutable {
-          responder.Reply(fmt::format("{} {}", r.status, r.body));
+          const auto reason = http::FindHeader(r.headers, protocol::kReasonHeader);
+          responder.Reply(fmt::format("{} {} {}", r.status, reason.value_or(""), r.body));
         }));
   });
 }

@@ -26,8 +26,9 @@ namespace tikv::sim {
 class PdAudit;
 
 // The simulated network has no HTTP.  This method takes "METHOD TARGET BODY", and answers "STATUS
-// BODY".
+// REASON BODY".
 inline constexpr char kRestPath[] = "/sim.Rest/Call";
+inline constexpr char kRestClaimKey[] = "claim";  // Metadata that becomes protocol::kClaimHeader.
 
 using EngineFactory = std::function<absl::StatusOr<std::unique_ptr<engine::KvEngine>>(
     FileSystem* fs, const std::string& dir)>;

@@ -39,6 +39,8 @@ absl::Status Applications::Run(Program& program) {
           }
           Audit(program).IgnoreError();
           if (writes_raw_) PutRaw(program).IgnoreError();
+          if (changes_settings_)
+            settings_.Raise(program, [&] { return IsPrimary(program.site()); }).IgnoreError();
           if (deletes_ranges_ && world_.random.OneIn(8) && IsPrimary(program.site()))
             DeleteRange(program).IgnoreError();
         }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "e2e/sim/world/backup/lanes.h"
+#include "e2e/sim/world/backup/pd_settings.h"
 #include "e2e/sim/world/backup/site.h"
 
 namespace tikv::sim {
@@ -31,6 +32,7 @@ class Applications {
   // As the bucket has it at this moment.
   client::Succession succession() { return bucket_->catalog().ReadSuccession(first_.id).value(); }
   bool IsPrimary(const Site& site) { return succession().Primary(first_.id) == site.id; }
+  PdSettings& settings() { return settings_; }
   void StopRangeDeletions() { deletes_ranges_ = false; }
   // The longest time without a commit since the last call.
   Duration TakeLongestPause();
@@ -53,6 +55,8 @@ class Applications {
   const std::unique_ptr<client::Repository> bucket_ = world_.OpenRepository(nullptr);
   const bool writes_raw_ = world_.random.OneIn(3);
   bool deletes_ranges_ = world_.random.OneIn(3);
+  const bool changes_settings_ = world_.random.OneIn(2);
+  PdSettings settings_{&world_};
   Lanes lanes_;
   std::vector<Snapshot> snapshots_;
   std::map<std::string, uint64_t> raw_keys_;  // With their generations.

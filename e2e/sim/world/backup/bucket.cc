@@ -2,6 +2,7 @@
 
 #include <openssl/rand.h>
 
+#include "e2e/sim/world/backup/trap.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 
@@ -34,8 +35,8 @@ Random& Entropy() {
 
 class Bucket::Client final : public objstore::ObjectStore {
  public:
-  Client(Bucket* bucket, std::string prefix, Threads* threads)
-      : bucket_(*bucket), prefix_(std::move(prefix)), threads_(threads) {}
+  Client(Bucket* bucket, std::string prefix, Threads* threads, Trap* trap)
+      : bucket_(*bucket), prefix_(std::move(prefix)), threads_(threads), trap_(trap) {}
 
   absl::StatusOr<std::unique_ptr<objstore::ObjectWriter>> Create(const std::string& name) override {
     return std::make_unique<BufferedWriter>(this, name);
@@ -90,6 +91,8 @@ class Bucket::Client final : public objstore::ObjectStore {
  private:
   absl::Status Change(const std::string& name, std::optional<std::string> bytes, bool replace) {
     RETURN_IF_ERROR(objstore::CheckName(name));
+    if (trap_ != nullptr)  // Request sleeps first.
+      trap_->Springs(name.substr(name.rfind('/') + 1) + (bytes ? " put" : " remove"));
     const auto change = [&all = bucket_.objects_, path = prefix_ + name, bytes = std::move(bytes),
                          replace] {
       if (!replace && all.contains(path)) return AlreadyExists("{} exists", path);
@@ -103,11 +106,12 @@ class Bucket::Client final : public objstore::ObjectStore {
   Bucket& bucket_;
   const std::string prefix_;
   Threads* const threads_;
+  Trap* const trap_;
 };
 
 std::unique_ptr<objstore::ObjectStore> Bucket::Open(const objstore::Location& location,
-                                                    Threads* threads) {
-  return std::make_unique<Client>(this, location.local().path() + "/", threads);
+                                                    Threads* threads, Trap* trap) {
+  return std::make_unique<Client>(this, location.local().path() + "/", threads, trap);
 }
 
 absl::Status Bucket::Request(Threads* threads, const std::function<absl::Status()>& effect,

@@ -10,6 +10,8 @@
 
 namespace tikv::sim {
 
+class Trap;
+
 // Like S3, it shows each change to all at once.  Not thread-safe.
 class Bucket {
  public:
@@ -23,7 +25,9 @@ class Bucket {
   Bucket(Executor* strand, Random random) : strand_(*strand), random_(random) {}
 
   // Its calls wait on `threads`.  Without those, they take no time and never fail.
-  std::unique_ptr<objstore::ObjectStore> Open(const objstore::Location& location, Threads* threads);
+  // Changes pass `trap`, if there is one.
+  std::unique_ptr<objstore::ObjectStore> Open(const objstore::Location& location, Threads* threads,
+                                              Trap* trap = nullptr);
   void set_quality(const Quality& quality) { quality_ = quality; }
 
  private:

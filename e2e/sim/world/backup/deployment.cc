@@ -83,17 +83,38 @@ Program& Deployment::Promote(Site& site, client::PromotionMode mode) {
       });
 }
 
+Program& Deployment::CancelPromotion(Site& site) {
+  return Launch(site, "promote --cancel", [](Program& p) {
+    return client::CancelPromotion(p.cluster(), p.repository(), {}, p.progress());
+  });
+}
+
 Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind) {
   return Launch(
-      site, "backup create", [kind, prunes = random_.OneIn(2)](Program& p) -> absl::Status {
+      site, "backup create", [this, kind, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
         ASSIGN_OR_RETURN(
             const client::Manifest backup,
             client::CreateBackup(p.cluster(), p.repository(), {.kind = kind}, p.progress()));
+        backups_.push_back(backup);
         return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
                                            p.threads().clock().Wall(), p.progress())
                             .status()
                       : absl::OkStatus();
       });
+}
+
+void Deployment::CheckRetention() {
+  const client::Catalog catalog = world_.OpenRepository(nullptr)->catalog().Load(first_.id).value();
+  uint64_t last_full_ts = 0;
+  for (const auto& [name, backup] : catalog.complete) {
+    if (!backup.incremental()) last_full_ts = std::max(last_full_ts, backup.ts);
+  }
+  for (const client::Manifest& backup : backups_) {
+    if (backup.ts <= last_full_ts || backup.ts > catalog.succession.EndOf(backup.generation))
+      continue;
+    if (const absl::Status whole = catalog.Choose(backup.name, std::nullopt).status(); !whole.ok())
+      world_.Violate("I60", fmt::format("pruning has taken a recent backup: {}", Message(whole)));
+  }
 }
 
 absl::StatusOr<client::RestoreState> StateOf(Program& p) {

@@ -24,7 +24,10 @@ class Deployment {
   Program& Replicate(Site& site);
   Program& Follow(Site& site);
   Program& Promote(Site& site, client::PromotionMode mode);
+  Program& CancelPromotion(Site& site);
   Program& BackUp(Site& site, client::BackupOptions::Kind kind);
+  // A backup that was reported complete must be whole until a full backup is at least as recent.
+  void CheckRetention();
   // Repeats `check` until it holds.
   void Demand(Site& site, const std::string& what, const Program::Main& check);
 
@@ -66,6 +69,7 @@ class Deployment {
   std::vector<Program*> running_;
   std::map<uint64_t, const Site*> successors_;  // By the generation that they have ended.
   std::set<uint64_t> reloading_;
+  std::vector<client::Manifest> backups_;  // That BackUp has reported complete.
   const Site* log_stopped_at_ = nullptr;
   bool storming_ = true, writing_ = true, stopped_ = false;
 };

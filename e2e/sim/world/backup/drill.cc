@@ -101,6 +101,7 @@ class Drill {
     }
     const uint64_t broken_chains = world_.report.counts["broken chains"];
     applications_.TakeLongestPause();
+    applications_.settings().ExpectToBeKept(deployment_.Primary());
     if (const absl::Status s = deployment_.Promote(deployment_.AnyStandby(), Mode::kAuto).Wait();
         !s.ok())
       return world_.Violate("I57", fmt::format("a switchover has failed: {}", Message(s)));
@@ -150,6 +151,8 @@ class Drill {
     }
 
     deployment_.StopRestarting();
+    deployment_.CheckRetention();
+    applications_.settings().ExpectNothingKept();
     const bool fails_over = random_.OneIn(4);
     if (fails_over) FailOverUnderLoad();
     for (Program* program : deployment_.running()) program->Kill();

@@ -60,7 +60,11 @@ Pairs Restores::RestoreTo(const client::Catalog& catalog, std::optional<uint64_t
   Pairs early, restored, late;
   while (!world_.random.OneIn(2)) {
     Program& program = *stalled.emplace_back(&launch());
-    world_.fibers.Sleep(world_.UpTo(milliseconds(1500)));
+    if (world_.random.OneIn(2)) {
+      program.StallAt({world_.random.Between(1, 12)});
+    } else {
+      world_.fibers.Sleep(world_.UpTo(milliseconds(1500)));
+    }
     world_.random.OneIn(2) ? program.Kill() : program.machine().Pause();
     if (early.empty()) read(&early).IgnoreError();
   }
@@ -81,7 +85,8 @@ Pairs Restores::RestoreTo(const client::Catalog& catalog, std::optional<uint64_t
   applications_.Expect(site.name(), restored, time, generation, generation);
 
   for (Program* program : stalled) {
-    program->machine().Resume();
+    // One that dies after its request cannot undo it.
+    world_.random.OneIn(3) && program->StallAt({1}) ? program->Kill() : program->Resume();
     program->Wait().IgnoreError();
   }
   status.Update(read(&late));

@@ -7,6 +7,8 @@
 #include "lib/base/check.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/rpc/sim/channels.h"
+#include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::sim {
 namespace {
@@ -48,19 +50,22 @@ class SimFeed final : public client::ChangeFeed {
 
 class SimClusterPort final : public client::ClusterPort {
  public:
-  SimClusterPort(DrillWorld* world, Machine* machine, Threads* threads, const std::string& pd)
+  SimClusterPort(DrillWorld* world, Machine* machine, Threads* threads, Trap* trap,
+                 const std::string& pd)
       : threads_(*threads),
         random_(world->random.Next()),
         strand_(machine->NewStrand("client")),
-        channels_(rpc::SimProcess(&world->network, machine)),
-        driver_({.pd_endpoints = {pd}}, {}, {&channels_}, strand_.get(), machine->clock(), random_),
+        network_(rpc::SimProcess(&world->network, machine)),
+        channels_(trap->Guard(&network_, strand_.get())),
+        driver_({.pd_endpoints = {pd}}, {}, {channels_.get()}, strand_.get(), machine->clock(),
+                random_),
         rest_(std::bind_front(&SimClusterPort::Fetch, this, pd), threads, {""},
               std::chrono::seconds(10)) {}
 
   Threads& threads() override { return threads_; }
   pdchannel::PdChannel& pd() override { return driver_.pd(); }
   const client::PdApi& rest() override { return rest_; }
-  rpc::ChannelPool& channels() override { return channels_; }
+  rpc::ChannelPool& channels() override { return *channels_; }
 
   absl::StatusOr<std::shared_ptr<client::TxnContext>> Driver(const std::string&) override {
     if (watched_ == nullptr) {
@@ -73,7 +78,7 @@ class SimClusterPort final : public client::ClusterPort {
 
   absl::StatusOr<std::unique_ptr<client::ChangeFeed>> OpenFeed(
       const client::WatchOptions& options) override {
-    const client::WatchContext context{strand_.get(),  &threads_.clock(),        &channels_,
+    const client::WatchContext context{strand_.get(),  &threads_.clock(),        channels_.get(),
                                        watched_.get(), driver_.context()->codec, &files_,
                                        &random_};
     auto feed = std::make_unique<SimFeed>(&threads_, context, options);
@@ -88,20 +93,29 @@ class SimClusterPort final : public client::ClusterPort {
 
  private:
   absl::StatusOr<http::Response> Fetch(const std::string& pd, const http::ClientRequest& request) {
+    rpc::CallOptions options{.timeout = request.timeout};
+    if (const auto claim = http::FindHeader(request.headers, protocol::kClaimHeader))
+      options.metadata = {{kRestClaimKey, std::string(*claim)}};
     ASSIGN_OR_RETURN(
         const std::string reply, threads_.Await<absl::StatusOr<std::string>>([&](auto done) {
-          channels_.Get(pd)->Unary(
+          channels_->Get(pd)->Unary(
               kRestPath, fmt::format("{} {} {}", request.method, request.url, request.body),
-              {.timeout = request.timeout}, done);
+              options, done);
         }));
-    return http::Response::Json(LeadingNumber<int>(reply), reply.substr(reply.find(' ') + 1));
+    std::string_view rest = reply;
+    const int status = LeadingNumber<int>(TakeUntil(&rest, ' '));
+    const std::string reason(TakeUntil(&rest, ' '));
+    http::Response response = http::Response::Json(status, std::string(rest));
+    if (!reason.empty()) response.headers.emplace_back(protocol::kReasonHeader, reason);
+    return response;
   }
 
   Threads& threads_;
   Random random_;
   SimFileSystem files_{random_};
   const std::unique_ptr<Executor> strand_;
-  rpc::SimChannelPool channels_;
+  rpc::SimChannelPool network_;
+  const std::unique_ptr<rpc::ChannelPool> channels_;
   client::TxnDriver driver_;
   const client::PdApi rest_;
   std::unique_ptr<client::DriverCluster> watched_;
@@ -120,10 +134,10 @@ void DrillWorld::Violate(const char* invariant, const std::string& what) {
   Note(fmt::format("{} is broken: {}", invariant, what));
 }
 
-std::unique_ptr<client::Repository> DrillWorld::OpenRepository(Threads* waits) {
+std::unique_ptr<client::Repository> DrillWorld::OpenRepository(Threads* waits, Trap* trap) {
   const objstore::Location location = objstore::ParseLocation("/bucket").value();
   const std::vector<std::string> keys = {std::string(plan.seed % 4 == 0 ? 32 : 0, 'k')};
-  return std::make_unique<client::Repository>(bucket.Open(location, waits), location, keys,
+  return std::make_unique<client::Repository>(bucket.Open(location, waits, trap), location, keys,
                                               waits != nullptr ? waits : &fibers);
 }
 
@@ -192,7 +206,8 @@ Program::Program(DrillWorld* world, Site* site, const std::string& name)
               world_.Note(fmt::format("{}: {}", machine_.name(), line.substr(0, line.size() - 1)));
             if (line.starts_with("making a full backup")) ++world_.report.counts["broken chains"];
           }),
-      port_(std::make_shared<SimClusterPort>(world, &machine_, &fibers_, site->pd_address())) {}
+      port_(std::make_shared<SimClusterPort>(world, &machine_, &fibers_, &trap_,
+                                             site->pd_address())) {}
 
 Program& Program::Launch(DrillWorld* world, Site* site, const std::string& name, Main main) {
   auto* const program = new Program(world, site, name);
@@ -215,6 +230,24 @@ void Program::End(absl::Status result) {
 
 void Program::Kill() {
   if (running()) End(Cancelled("killed"));
+}
+
+bool Program::StallAt(Trap::Place place) {
+  constexpr Duration kPatience = std::chrono::seconds(15), kPoll = std::chrono::milliseconds(50);
+  Resume();
+  trap_.Set(place);
+  const MonotonicTime deadline = world_.scheduler.Now() + kPatience;
+  while (running() && !machine_.paused() && world_.scheduler.Now() < deadline)
+    world_.fibers.Sleep(kPoll);
+  trap_.Set({});
+  if (!running() || !machine_.paused()) return false;
+  world_.Note(machine_.name() + " stalls");
+  return true;
+}
+
+void Program::Resume() {
+  if (running() && machine_.paused()) world_.Note(machine_.name() + " goes on");
+  machine_.Resume();
 }
 
 absl::Status Program::Wait() {

@@ -6,6 +6,7 @@
 #include "backup/cluster/cluster_link.h"
 #include "backup/repository/repository.h"
 #include "e2e/sim/world/backup/bucket.h"
+#include "e2e/sim/world/backup/trap.h"
 #include "e2e/sim/world/run.h"
 #include "lib/sim/fibers.h"
 
@@ -17,7 +18,7 @@ struct DrillWorld {
   // Ends the run.
   void Violate(const char* invariant, const std::string& what);
   // As in Bucket::Open.
-  std::unique_ptr<client::Repository> OpenRepository(Threads* waits);
+  std::unique_ptr<client::Repository> OpenRepository(Threads* waits, Trap* trap = nullptr);
   Duration UpTo(Duration most) {
     return std::chrono::duration_cast<Duration>(most * random.Fraction());
   }
@@ -85,6 +86,10 @@ class Program {
   Machine& machine() { return machine_; }
   bool running() const { return !result_; }
   void Kill();
+  // Lets it run until it pauses at that place.  False if it has ended, or has not got there in
+  // time.
+  bool StallAt(Trap::Place place);
+  void Resume();
   // Waits for its end.
   absl::Status Wait();
 
@@ -97,8 +102,9 @@ class Program {
   Site& site_;
   Machine machine_;
   Fibers fibers_{&machine_};
+  Trap trap_{&machine_};
   client::Progress progress_;
-  std::unique_ptr<client::Repository> repository_ = world_.OpenRepository(&fibers_);
+  std::unique_ptr<client::Repository> repository_ = world_.OpenRepository(&fibers_, &trap_);
   std::shared_ptr<client::ClusterPort> port_;
   std::unique_ptr<client::ClusterLink> cluster_;
   std::optional<absl::Status> result_;

@@ -29,7 +29,7 @@ class DrillStorm {
   }
 
  private:
-  static constexpr uint64_t kMishaps = 14;
+  static constexpr uint64_t kMishaps = 19;
 
   void Mishap(uint64_t kind) {
     Site& site = *std::next(sites_.begin(), static_cast<ptrdiff_t>(random_.Uniform(sites_.size())));
@@ -62,6 +62,14 @@ class DrillStorm {
         return InterruptSwitchover();
       case 12:
         return PromoteAll();
+      case 13:
+      case 14:
+        return WakeStalledRuns();
+      case 15:
+      case 16:
+        return RaceBackups();
+      case 17:
+        return CancelPromotion();
       default:
         return Split(site);
     }
@@ -69,11 +77,12 @@ class DrillStorm {
 
   void Disturb(Program& program) {
     if (random_.OneIn(2) || !program.running()) return program.Kill();
-    world_.Note(program.machine().name() + " pauses");
-    program.machine().Pause();
+    if (random_.OneIn(2) || !program.StallAt({random_.Between(1, 4)})) {
+      world_.Note(program.machine().name() + " pauses");
+      program.machine().Pause();
+    }
     Sleep(world_.UpTo(Seconds(random_.OneIn(2) ? 5 : 40)));
-    world_.Note(program.machine().name() + " goes on");
-    program.machine().Resume();
+    program.Resume();
   }
 
   // Waits for a command, which may be disturbed.
@@ -148,6 +157,65 @@ class DrillStorm {
       all.push_back(&deployment_.Promote(
           deployment_.applications().IsPrimary(site) ? deployment_.AnyStandby() : site, mode));
     for (Program* program : all) program->Wait().IgnoreError();
+  }
+
+  // Anywhere, or before one of the requests on which other runs depend.
+  bool Stall(Program& program, const std::vector<std::string_view>& words) {
+    const size_t i = random_.Uniform(words.size() + 1);
+    return program.StallAt(i < words.size() ? Trap::Place{1, words[i]}
+                                            : Trap::Place{random_.Between(1, 12)});
+  }
+
+  // A standby's follower and its promotion stall.  They go on once another run has promoted it,
+  // perhaps while it hands over in its turn.
+  void WakeStalledRuns() {
+    Site& site = deployment_.AnyStandby();
+    std::vector<Program*> stalled = deployment_.Named(site, "standby follow");
+    for (Program* follower : stalled) Stall(*follower, {"PATCH", "ResourceGroup"});
+    stalled.push_back(&deployment_.Promote(site, Mode::kSwitchover));
+    Stall(*stalled.back(), {"/KvPrepareFlashback", "/KvFlashback"});
+    deployment_.Promote(site, Mode::kSwitchover).Wait().IgnoreError();
+    Sleep(world_.UpTo(Seconds(10)));
+    Program* next = nullptr;
+    if (random_.OneIn(2)) {
+      next = &deployment_.Promote(deployment_.AnyStandby(), Mode::kSwitchover);
+      for (Program* writer : deployment_.Named(site, "backup follow"))
+        Stall(*writer, {".offer put"});
+    }
+    for (Program* program : stalled) {
+      // One that dies after its request cannot undo it.
+      random_.OneIn(3) && program->StallAt({1}) ? program->Kill() : program->Resume();
+    }
+    Sleep(world_.UpTo(Seconds(3)));
+    for (Program* writer : deployment_.Named(site, "backup follow")) writer->Resume();
+    if (next != nullptr) next->Wait().IgnoreError();
+  }
+
+  // A new chain, which prunes the old one, and an increment take turns.
+  void RaceBackups() {
+    using Kind = client::BackupOptions::Kind;
+    Site& site = deployment_.Primary();
+    Program& full = deployment_.BackUp(site, Kind::kNewChain);
+    Stall(full, {".latest"});
+    Program& increment = deployment_.BackUp(site, Kind::kIncremental);
+    Stall(increment, {"unfinished.json put", ".latest", "manifest.json put"});
+    Stall(full, {"closed", "manifest.json remove"});
+    if (random_.OneIn(3)) full.StallAt({});  // To its end.
+    for (Program* program : {&increment, &full}) {
+      program->Resume();
+      program->Wait().IgnoreError();
+    }
+    deployment_.CheckRetention();
+  }
+
+  void CancelPromotion() {
+    Site& site = deployment_.AnyStandby();
+    Program& promotion = deployment_.Promote(site, Mode::kAuto);
+    Stall(promotion, {".outcome put"});
+    if (random_.OneIn(2)) promotion.Kill();
+    Attend(deployment_.CancelPromotion(site));
+    promotion.Resume();
+    promotion.Wait().IgnoreError();
   }
 
   void Split(Site& site) {
