@@ -33,7 +33,9 @@ type replicationSite struct {
 }
 
 func (s *replicationSite) open(ctx context.Context, location string, regions int, command ...string) (err error) {
-	if err := s.startWith(ctx, 1, 1, fmt.Sprintf("backup.allowed-locations = [%q]\n", location)); err != nil {
+	// Or PD would keep looking for stores for the missing replicas of every region.
+	oneReplica := func(o *cluster.Options) { o.PDConfig += "replication.max-replicas = 1\n" }
+	if err := s.startWith(ctx, 1, 1, fmt.Sprintf("backup.allowed-locations = [%q]\n", location), oneReplica); err != nil {
 		return err
 	}
 	if s.client, err = txnkv.NewClient([]string{s.cluster.PDAddrs()}); err != nil {
@@ -73,8 +75,12 @@ func (s *replicationSite) reach(ctx context.Context, primary *replicationSite) e
 	return errors.Join(err, ctx.Err(), errors.New(s.command.Tail()))
 }
 
+func (s *replicationSite) processes() []*cluster.Process {
+	return []*cluster.Process{s.command, s.cluster.Stores[0], s.cluster.PDs[0]}
+}
+
 func (s *replicationSite) cpuSeconds() float64 {
-	return usageOf([]*cluster.Process{s.command, s.cluster.Stores[0], s.cluster.PDs[0]}).cpuMicros / 1e6
+	return usageOf(s.processes()).cpuMicros / 1e6
 }
 
 func (s *replicationSite) peakMB() float64 {
@@ -125,16 +131,23 @@ func standbyCost(ctx context.Context, e *env) (Values, error) {
 	v := Values{}
 	for name, regions := range map[string]int{"one": 1, "many": 10_000} {
 		err := withStandby(ctx, e, filepath.Join(dir, name), regions, func(primary, standby *replicationSite) error {
+			standby.line += "/" + name // Names its profile.
+			profiler, err := standby.profile(standby.processes())
+			if err != nil {
+				return err
+			}
+			storeBefore := usageOf(standby.cluster.Stores).cpuMicros / 1e6
 			primaryBefore, standbyBefore, begin := primary.cpuSeconds(), standby.cpuSeconds(), time.Now()
 			for row := range rows {
 				time.Sleep(time.Until(begin.Add(time.Duration(row) * interval)))
 				if err := primary.commit(ctx, rand.N(logKeys), 1, 100); err != nil {
-					return err
+					return errors.Join(err, profiler.stop())
 				}
 			}
-			err := standby.reach(ctx, primary)
+			err = standby.reach(ctx, primary)
 			v[name+"_primary_cpu_s"], v[name+"_standby_cpu_s"] = primary.cpuSeconds()-primaryBefore, standby.cpuSeconds()-standbyBefore
-			return err
+			v[name+"_standby_store_cpu_s"] = usageOf(standby.cluster.Stores).cpuMicros/1e6 - storeBefore
+			return errors.Join(err, profiler.stop())
 		})
 		if err != nil {
 			return nil, err
