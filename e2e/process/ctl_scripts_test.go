@@ -94,6 +94,12 @@ func TestCtlInScripts(t *testing.T) {
 			{`kv delete --prefix n/`, 1, "", "--yes to delete the 150 keys"},
 			{`ask() { echo "$1" | script -qc 'sh ./kv delete --prefix n/1' /dev/null >/dev/null; kv count --prefix n/; }; ask n; ask y`, 0, "150\n99\n", ""},
 			{`kv delete --prefix n/ --yes; kv count --prefix i/`, 0, "deleted 99 keys\n3\n", ""},
+
+			// Both go on until they have shown their progress.
+			{`: >log; until grep -q 'so far' log; do seq -f 'p/%05g,v' 20000; sleep 0.5; done | kv import - --no-header 2>log >/dev/null; cat log >&2`,
+				0, "", "keys so far"},
+			{`: >log; kv export --prefix p/ 2>log | { until grep -q 'so far' log; do test "$(head -c 4096)"; sleep 0.1; done; cat; } >/dev/null; cat log >&2`,
+				0, "", "keys so far"},
 		} {
 			var errors strings.Builder
 			cmd := shell(step.script)
