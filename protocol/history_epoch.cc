@@ -46,8 +46,9 @@ absl::StatusOr<uint64_t> HistoryEpoch::Resume(std::string_view epoch_id, uint64_
   if (ancestor != ancestors.end() && (position <= ancestor->end_ts || ancestor->closed))
     return std::min(position, ancestor->end_ts);
   return FailedPrecondition(
-      "position {} is of another history: this cluster was restored, recovered or promoted without "
-      "all commits up to it. Read the data again, and start a new watch",
+      "position {} is of another history: unless its epoch is mistyped, this cluster was restored, "
+      "recovered or promoted without all commits up to it. Read the data again, and start a new "
+      "watch",
       position);
 }
 

@@ -1,4 +1,4 @@
-// tikv-ctl recover-quorum and recover-pd.  Each returns what to print.
+// tikv-ctl recover-quorum and rebuild-pd.  Each returns what to print.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace tikv::client {
 // The arguments of both.
 struct RecoveryCommand {
   std::vector<uint64_t> lost_stores;
-  std::vector<std::string> status_addresses;  // For recover-pd.
+  std::vector<std::string> status_addresses;  // For rebuild-pd.
   bool confirmed = false;                     // Or else it is a dry run.
   int wait_seconds = 600;
 };

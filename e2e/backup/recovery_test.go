@@ -126,9 +126,9 @@ func TestLostPD(t *testing.T) {
 		addresses = append(addresses, store.Addrs[1])
 	}
 	stores := strings.Join(addresses, ",")
-	contains(t, s.ctl("recover-pd", "--stores", stores, "--yes"), "nothing was changed")
-	s.refuses("no store can have", "recover-pd", "--stores", stores, "--dry-run", "--lost", "200000000")
-	single(t, "").refuses("not the stores' cluster", "recover-pd", "--stores", stores, "--yes")
+	contains(t, s.ctl("rebuild-pd", "--stores", stores, "--yes"), "nothing was changed")
+	s.refuses("no store can have", "rebuild-pd", "--stores", stores, "--dry-run", "--lost", "200000000")
+	single(t, "").refuses("not the stores' cluster", "rebuild-pd", "--stores", stores, "--yes")
 
 	// First the stores keep running.  Then they restart too, and know only what is on their disks.
 	for round, restarted := range [][]*cluster.Process{nil, s.Stores} {
@@ -144,7 +144,7 @@ func TestLostPD(t *testing.T) {
 			store.Kill()
 			must(t, store.Start())
 		}
-		s.refuses("share regions with others", "recover-pd", "--stores", addresses[0], "--dry-run")
+		s.refuses("share regions with others", "rebuild-pd", "--stores", addresses[0], "--dry-run")
 		contains(t, s.follow("recover/lost-pd.md", "STORES="+stores), "Rebuilt cluster")
 
 		s.holds(table, table.Client) // The client has not been restarted.
@@ -213,7 +213,7 @@ func TestLostPDAndQuorum(t *testing.T) {
 	s.Stores[2].Kill()
 	must(t, os.RemoveAll(pd.DataDir()))
 
-	rebuild := s.command("recover-pd", "--yes", "--lost", first, "--stores", s.Stores[0].Addrs[1]+","+s.Stores[1].Addrs[1])
+	rebuild := s.command("rebuild-pd", "--yes", "--lost", first, "--stores", s.Stores[0].Addrs[1]+","+s.Stores[1].Addrs[1])
 	progress, err := rebuild.StderrPipe()
 	must(t, err)
 	must(t, rebuild.Start())

@@ -52,7 +52,7 @@ void Declare(CLI::App* app, Flags* flags) {
   app->add_option("--probe-addr", flags->probe_addr,
                   "Address that serves only readyz and livez, without TLS");
   app->add_flag("--await-recovery", flags->await_recovery,
-                "Without data, wait for `tikv-ctl recover-pd` instead of starting a new cluster");
+                "Without data, wait for `tikv-ctl rebuild-pd` instead of starting a new cluster");
   app->add_flag(
       "--force-new-cluster", flags->force_new_cluster,
       "Restart as a single-member cluster after a majority of members is permanently lost");

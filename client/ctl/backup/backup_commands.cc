@@ -155,6 +155,10 @@ absl::StatusOr<std::string> RunBackupList(const Common& common, const BackupComm
           fmt::format("Cluster {} can be restored to any time from {} to {}.\n",
                       CellOf(window["cluster_id"]), CellOf(window["from"]), CellOf(window["to"]));
   }
+  // Or the ranges above would seem to be all that there is.
+  if (windows.size() > 1 && windows.back()["from"] == windows.back()["to"])
+    text += fmt::format("Cluster {} can be restored to {}.\n", CellOf(windows.back()["cluster_id"]),
+                        CellOf(windows.back()["to"]));
   for (const Json& backup : backups) {
     if (backup.contains("last_range_deletion"))
       text += fmt::format("Backup {} lacks the last writes to ranges that were deleted by {}.\n",

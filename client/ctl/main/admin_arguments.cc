@@ -237,7 +237,8 @@ void AddRecovery(CLI::App& app, Common* common, absl::Status* result) {
       RecoverQuorum)
       ->get_option("--lost")
       ->required();
-  add("recover-pd", "Rebuild a PD that has lost all its data, from the stores", RecoverPd)
+  add("rebuild-pd", "Rebuild a PD that has lost all its data, from the stores", RecoverPd)
+      ->alias("recover-pd")
       ->add_option("--stores", c->status_addresses,
                    "Status addresses of all stores, such as 10.0.0.1:20180")
       ->delimiter(',')

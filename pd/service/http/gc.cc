@@ -199,7 +199,7 @@ absl::StatusOr<uint64_t> TargetOfRun(const GcFields& fields, const GcScope& scop
   if (fields.at("force") != "true" && target > TimestampBefore(now, config.min_lifetime_ms)) {
     return InvalidArgument(
         "that time is more recent than gc.min-lifetime allows, so running transactions would fail; "
-        "use force to advance to it anyway");
+        "use force (--force in tikv-ctl) to advance to it anyway");
   }
   return target;
 }
