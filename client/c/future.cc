@@ -9,6 +9,13 @@ thread_local bool in_callback = false;
 
 FuturePtr NewFuture() { return std::make_shared<tikv_future>(); }
 
+void RunCallback(Task callback) {
+  if (!callback) return;
+  const bool outer = std::exchange(in_callback, true);
+  std::move(callback)();
+  in_callback = outer;
+}
+
 }  // namespace
 
 CallResult::CallResult(std::vector<KeyValue> found) : pairs(std::move(found)) {
@@ -62,10 +69,7 @@ void Future::Finish(const absl::Status& status, CallResult result) {
   if (timeout != TimerId::kNone) client_->strand().Cancel(timeout);
   if (client_ != nullptr) client_->Remove(static_cast<tikv_future*>(this));
   waiters_.Unpark();
-  if (!callback) return;
-  const bool outer = std::exchange(in_callback, true);
-  std::move(callback)();
-  in_callback = outer;
+  RunCallback(std::move(callback));
 }
 
 void Future::Abandon(const absl::Status& why) {
@@ -101,7 +105,7 @@ absl::Status Future::WhenReady(Task task) {
       return FailedPrecondition("the future already has a callback or a queue");
     if (!ready_) callback_.swap(task);
   }
-  if (task) std::move(task)();
+  RunCallback(std::move(task));
   return absl::OkStatus();
 }
 

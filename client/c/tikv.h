@@ -100,9 +100,9 @@ const char* tikv_last_message(void);
 tikv_code tikv_future_wait(tikv_future* future);
 // Whether the call has ended, after waiting up to so long.  The call goes on if it has not.
 bool tikv_future_poll(tikv_future* future, uint32_t wait_ms);
-// Has `callback` run exactly once: inside this call if the future is ready, or else on a thread of
-// the library, which it must not block.  It may make calls and destroy objects.  A future takes
-// one callback or one queue.
+// Has `callback` run exactly once: inside this call if the future is ready, inside
+// tikv_client_destroy if that ends the call, or else on a thread of the library.  It must not
+// block, but may make calls and destroy objects.  A future takes one callback or one queue.
 typedef void (*tikv_callback)(tikv_future* future, void* argument);
 tikv_code tikv_future_set_callback(tikv_future* future, tikv_callback callback, void* argument);
 
@@ -161,7 +161,7 @@ tikv_future* tikv_connect_raw(const tikv_client_options* options);
 tikv_future* tikv_client_drain(tikv_client* client);
 // Ends its watches, rolls its open transactions back, and drains for up to a second.  Calls under
 // way and later ones then fail with TIKV_CLOSED, or with TIKV_UNDETERMINED as if cancelled.  Unless
-// it is called from a callback, theirs have run when it returns.
+// it is called from a callback, it runs their callbacks itself, so hold no mutex that those take.
 void tikv_client_destroy(tikv_client* client);
 
 // ---- Transactions ----

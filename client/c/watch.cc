@@ -24,7 +24,8 @@ class SharedWatch : public std::enable_shared_from_this<SharedWatch> {
       watcher = std::move(watcher_);
       waiting = std::move(waiting_);
     }
-    if (waiting != nullptr) waiting->Finish(Closed("watch"));
+    // Not on this thread, which may hold a mutex that the callback takes.
+    if (waiting != nullptr) client_->strand().Post([waiting] { waiting->Finish(Closed("watch")); });
     // Destroying it waits for its thread.
     if (Future::InCallback() || client_->strand().InThread())
       std::thread([last = std::move(watcher)] {}).detach();

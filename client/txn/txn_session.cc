@@ -67,9 +67,10 @@ void TxnSession::Submit(std::shared_ptr<Step> step) {
   {
     const MutexLock lock(&mutex_);
     ++pending_;
-    ended_ |= step->kind == Kind::kCommit || step->kind == Kind::kRollback;
+    ended_ |= step->ends();
   }
   strand_->Post([self = shared_from_this(), step = std::move(step)] {
+    if (step->ends()) step->background_done = self->context_->background->Begin();
     step->place = self->queued_.insert(self->queued_.end(), step);
     self->Advance();
   });
@@ -91,7 +92,7 @@ void TxnSession::Advance() {
 }
 
 void TxnSession::Remove(Step* step) {
-  const bool ends = step->kind == Kind::kCommit || step->kind == Kind::kRollback;
+  const bool ends = step->ends();
   const bool is_over = txn_ == nullptr || txn_->ended();
   if (ends && deadline_ != TimerId::kNone) strand_->Cancel(deadline_);
   running_.erase(step->place);
@@ -124,6 +125,7 @@ void TxnSession::FailQueued() {
   const bool rolls_back = txn_ == nullptr || !txn_->Interrupt();
   for (const std::shared_ptr<Step>& step : std::exchange(queued_, {})) {
     step->Fail(step->kind == Kind::kRollback && rolls_back ? absl::OkStatus() : interruption_);
+    if (step->background_done) std::move(step->background_done)(absl::OkStatus());
   }
 }
 

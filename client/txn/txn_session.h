@@ -56,7 +56,11 @@ class TxnSession : public std::enable_shared_from_this<TxnSession> {
     // Calls back now, unless it has already.
     virtual void Fail(const absl::Status& status) = 0;
 
+    bool ends() const { return kind == Kind::kCommit || kind == Kind::kRollback; }
+
     const Kind kind;
+    // Set if it ends the transaction, so that a client which closes waits for its locks to go.
+    Callback<absl::Status> background_done;
     std::list<std::shared_ptr<Step>>::iterator place;
   };
 
@@ -70,9 +74,11 @@ class TxnSession : public std::enable_shared_from_this<TxnSession> {
       AsyncTxn* const txn = session->txn_.get();
       start_(txn, [this, session = std::move(session)](Result result) {
         Callback<Result> done = std::exchange(done_, nullptr);
+        Callback<absl::Status> settled = std::exchange(background_done, nullptr);
         session->Remove(this);
         if (done) std::move(done)(std::move(result));
         session->Advance();
+        if (settled) std::move(settled)(absl::OkStatus());
       });
     }
     void Fail(const absl::Status& status) override {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <future>
 #include <map>
 #include <memory>
 #include <thread>
@@ -215,6 +216,54 @@ TEST_F(CApi, ACallbackMayDestroyItsClient) {
   tikv_future_cancel(first);
   tikv_future_destroy(first);
   EXPECT_EQ(CodeOf(second), TIKV_CLOSED);
+}
+
+TEST_F(CApi, DrainingWaitsForTheEndOfATransactionWithCallsUnderWay) {
+  constexpr tikv_txn_options kImpatient{
+      .struct_size = sizeof(kImpatient), .lock_wait_ms = -1, .pessimistic = true};
+  for (int round = 0; round < 12; ++round, client_ = Connect()) {
+    auto holder = Hold();
+    tikv_future_destroy(tikv_txn_get(holder.get(), tikv_str("another key")));
+    if (round % 3 == 1) tikv_future_destroy(tikv_txn_rollback(holder.get()));
+    if (round % 3 == 2) tikv_future_destroy(tikv_txn_commit(holder.get()));
+    holder.reset();
+    Succeeded(tikv_client_drain(client_.get()));
+    client_ = Connect();
+    const auto next = Begin(&kImpatient);
+    ASSERT_EQ(CodeOf(tikv_txn_lock(next.get(), &key_, 1)), TIKV_OK) << round;
+    Succeeded(tikv_txn_rollback(next.get()));
+    Succeeded(tikv_client_drain(client_.get()));
+  }
+}
+
+TEST_F(CApi, ACallbackNeverWaitsAndADestroyedWatchRunsNone) {
+  const auto holder = Hold();
+  const auto waiter = Begin(&kPatient);
+  tikv_future* blocked = tikv_txn_lock(waiter.get(), &key_, 1);
+  const auto wait = [](tikv_future*, void* other) {
+    EXPECT_EQ(tikv_future_wait(static_cast<tikv_future*>(other)), TIKV_INVALID_STATE);
+  };
+  tikv_future_set_callback(Succeeded(tikv_snapshot_open(client_.get(), 0)).get(), wait, blocked);
+  tikv_future_cancel(blocked);
+  EXPECT_EQ(CodeOf(blocked), TIKV_CANCELLED);
+
+  // Once it is live, nothing happens in a raw watch of this key.
+  const auto raw = Connect(tikv_connect_raw);
+  tikv_watch* watch = tikv_future_take_watch(
+      Succeeded(tikv_watch_open(raw.get(), {.prefix = key_}, nullptr)).get());
+  Succeeded(tikv_watch_next(watch));
+  tikv_future* next = tikv_watch_next(watch);
+  std::promise<std::thread::id> ran_on;
+  const auto note = [](tikv_future* future, void* promise) {
+    tikv_future_destroy(future);
+    std::exchange(*static_cast<std::promise<std::thread::id>*>(promise), {})
+        .set_value(std::this_thread::get_id());
+  };
+  std::future<std::thread::id> thread = ran_on.get_future();
+  tikv_future_set_callback(next, note, &ran_on);
+  Succeeded(tikv_client_drain(raw.get()));  // It follows that call on the client's thread.
+  tikv_watch_destroy(watch);
+  EXPECT_NE(thread.get(), std::this_thread::get_id());
 }
 
 TEST_F(CApi, RawKeys) {
