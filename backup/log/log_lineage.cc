@@ -11,12 +11,12 @@ namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history,
                                                 generation, begin_ts, ts, last_key, last_pair,
-                                                last_commit_ts)
+                                                put_key, put_ts)
 
 namespace {
 
-KeyRange RangeOfLastKey(const LogWriterRecord& record) {
-  const std::string key = Unhex(record.last_key).value_or("");
+KeyRange RangeOfHexKey(const std::string& hex) {
+  const std::string key = Unhex(hex).value_or("");
   return {key, key + '\0'};
 }
 
@@ -90,15 +90,23 @@ absl::Status LogLineage::Extend(const LogPiece& piece) {
   // An earlier writer has come further, and its piece may yet arrive.
   if (piece.to_ts <= record_.ts) return Save();
   record_.ts = piece.to_ts;
+  std::optional<LogRow> last, last_put;
   for (std::string_view rows = piece.rows; !rows.empty();) {
-    ASSIGN_OR_RETURN(const LogRow row, LogRow::Take(&rows));
-    if (!rows.empty()) continue;
-    record_.last_key = Hex(row.key);
-    record_.last_pair = row.value ? Checksum::OfPair(row.key, *row.value) : Checksum();
-    record_.last_commit_ts = row.value ? row.commit_ts : 0;
+    ASSIGN_OR_RETURN(last, LogRow::Take(&rows));
+    if (last->value) last_put = last;
+  }
+  if (last) {
+    record_.last_key = Hex(last->key);
+    record_.last_pair = last->value ? Checksum::OfPair(last->key, *last->value) : Checksum();
+  }
+  if (last_put) {
+    record_.put_key = Hex(last_put->key);
+    record_.put_ts = last_put->commit_ts;
   }
   for (const RangeNote& note : piece.ranges) {
-    if (note.details.copied.Contains(RangeOfLastKey(record_))) record_.last_key.clear();
+    for (std::string* key : {&record_.last_key, &record_.put_key}) {
+      if (note.details.copied.Contains(RangeOfHexKey(*key))) key->clear();
+    }
   }
   if (restarted) RETURN_IF_ERROR(CheckLastRow());
   return Save();
@@ -116,26 +124,32 @@ absl::StatusOr<bool> LogLineage::StoresRestarted() {
   return std::exchange(store_starts_, starts) != starts;
 }
 
-absl::StatusOr<bool> LogLineage::HasLastRow() {
-  const KeyRange key = RangeOfLastKey(record_);
-  ASSIGN_OR_RETURN(const ChecksumMap found,
-                   ComputeChecksums(&cluster_, {NewBackupRequest(cluster_, kTxnPart, record_.ts),
-                                                RangeSet(key)}));
-  if (found.Total() != record_.last_pair) return false;
-  if (record_.last_commit_ts == 0) return true;
-  // The row may have repeated the value before it.  A closed keyspace, for one, refuses this read.
-  const absl::StatusOr<uint64_t> commit_ts = CommitTimestampOf(&cluster_, key.start, record_.ts);
+absl::StatusOr<std::vector<std::string>> LogLineage::FindLostRows() {
+  std::vector<std::string> lost;
+  if (!record_.last_key.empty()) {
+    ASSIGN_OR_RETURN(const ChecksumMap found,
+                     ComputeChecksums(&cluster_, {NewBackupRequest(cluster_, kTxnPart, record_.ts),
+                                                  RangeSet(RangeOfHexKey(record_.last_key))}));
+    if (found.Total() != record_.last_pair) lost.push_back(record_.last_key);
+  }
+  if (record_.put_key.empty()) return lost;
+  // A refusal, as below the safe point or in a closed keyspace, proves nothing.
+  const absl::StatusOr<uint64_t> commit_ts =
+      CommitTimestampOf(&cluster_, RangeOfHexKey(record_.put_key).start, record_.put_ts);
   if (absl::IsUnavailable(commit_ts.status())) return commit_ts.status();
-  return commit_ts.value_or(record_.last_commit_ts) == record_.last_commit_ts;
+  if (commit_ts.ok() && *commit_ts != record_.put_ts) lost.push_back(record_.put_key);
+  return lost;
 }
 
 absl::Status LogLineage::CheckLastRow() {
-  if (record_.last_key.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const bool present, HasLastRow());
-  if (present) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> lost, FindLostRows());
+  if (lost.empty()) return absl::OkStatus();
   BackupDetails since;
   ASSIGN_OR_RETURN(since.changes, RangeChangesAfter(&cluster_, record_.ts));
-  if (since.ChangedAfter(record_.ts).Contains(RangeOfLastKey(record_))) return absl::OkStatus();
+  const RangeSet changed = since.ChangedAfter(record_.ts);
+  if (std::ranges::all_of(lost,
+                          [&](const auto& key) { return changed.Contains(RangeOfHexKey(key)); }))
+    return absl::OkStatus();
   // Watches and standbys must not go on either.
   RETURN_IF_ERROR(cluster_.items()
                       .Swap(protocol::kHistoryItem, record_.history,

@@ -18,7 +18,10 @@ struct LogWriterRecord {
   // is none, and the checksum of what a read finds there.
   std::string last_key;
   Checksum last_pair;
-  uint64_t last_commit_ts = 0;  // Of that row, unless it is a deletion or 0.2.0 has written this.
+  // The same for the last row that is not a deletion.  It also shows a rollback of rows that have
+  // left every value as it was.
+  std::string put_key;
+  uint64_t put_ts = 0;
 };
 
 // OutOfRange says why the log cannot go on without a gap.  Aborted means that this writer must end.
@@ -57,7 +60,8 @@ class LogLineage {
   absl::Status Save();
   absl::Status CheckHistory();
   absl::StatusOr<bool> StoresRestarted();
-  absl::StatusOr<bool> HasLastRow();
+  // The keys of those of the two rows that the cluster lacks, in hex.
+  absl::StatusOr<std::vector<std::string>> FindLostRows();
   absl::Status CheckLastRow();
 
   ClusterLink& cluster_;

@@ -191,7 +191,7 @@ func TestContinuousBackupOfLargeTransactions(t *testing.T) {
 func TestContinuousBackupEndsAtARollback(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{"all": "PD has no record", "stores": "lacks its last row",
-		"stores, same value": "lacks its last row", "restarted stores": "there was a recovery"} {
+		"stores, same value": "lacks its last row", "stores, deleted again": "lacks its last row", "restarted stores": "there was a recovery"} {
 		t.Run(name, func(t *testing.T) {
 			url := t.TempDir()
 			source, target := single(t, allow(url)+quickFeed), single(t, allow(url))
@@ -206,11 +206,15 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 			if name == "restarted stores" {
 				source.crash()
 			}
-			lost := "spoiled"
-			if name == "stores, same value" {
-				lost = "1"
+			switch name {
+			case "stores, same value":
+				source.ctl("txn", "put", "b", "1")
+			case "stores, deleted again":
+				source.ctl("txn", "put", "b", "spoiled", "job", "1")
+				source.ctl("txn", "delete", "job")
+			default:
+				source.ctl("txn", "put", "b", "spoiled")
 			}
-			source.ctl("txn", "put", "b", lost)
 			source.awaitLog(writer)
 			rollBack()
 			source.ctl("txn", "put", "c", "2")
