@@ -1,7 +1,7 @@
 #include "backup/repository/prune.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "backup/repository/log_store.h"
 #include "client/txn/context.h"
@@ -14,16 +14,17 @@ bool IsRetired(uint64_t last_ts, WallTime now) {
   return std::cmp_less_equal(PhysicalMs(last_ts), (now - std::chrono::days(7)).millis());
 }
 
-using ClosedBackups = std::set<std::pair<uint64_t, std::string>>;
+using ClosedBackups = std::map<std::pair<uint64_t, std::string>, Manifest>;
 
 // False if all were in `closed` already.
 absl::StatusOr<bool> CloseAll(Repository* repository, const std::vector<const Manifest*>& backups,
                               ClosedBackups* closed) {
   const size_t before = closed->size();
   for (const Manifest* backup : backups) {
-    if (!closed->emplace(backup->ts, backup->name).second) continue;
-    // Removing backups is the way out of a full disk.
-    if (const absl::Status s = repository->catalog().Close(*backup); !absl::IsResourceExhausted(s))
+    if (!closed->try_emplace({backup->ts, backup->name}, *backup).second) continue;
+    // Removing backups is the way out of a full disk, and another run may be removing this one.
+    if (const absl::Status s = repository->catalog().Close(*backup);
+        !absl::IsResourceExhausted(s) && !absl::IsNotFound(s))
       RETURN_IF_ERROR(Annotate(s, "cannot remove backup " + backup->name));
   }
   return closed->size() > before;
@@ -56,10 +57,18 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   // An increment shows itself first, and then looks whether its parent is closed.  So either it
   // gives way, or a listing after the closing has it.
   std::vector<const Manifest*> expired = catalog->Expired(retention, now, is_intact);
-  for (ClosedBackups closed; !dry_run; expired = catalog->Expired(retention, now, is_intact)) {
+  ClosedBackups closed;
+  for (; !dry_run; expired = catalog->Expired(retention, now, is_intact)) {
     ASSIGN_OR_RETURN(const bool has_closed_more, CloseAll(repository, expired, &closed));
     if (!has_closed_more) break;
     ASSIGN_OR_RETURN(*catalog, repository->catalog().Load(catalog->cluster_id));
+  }
+  // Another run may have removed some before they were closed, which has brought their folders
+  // back.
+  for (const Manifest* backup : expired) closed.erase({backup->ts, backup->name});
+  for (const auto& [id, backup] : closed) {
+    if (repository->WasRemoved(backup))
+      repository->objects().RemoveFolder(backup.Folder()).IgnoreError();
   }
   std::vector<std::string> names;
   for (const Manifest* backup : expired) {

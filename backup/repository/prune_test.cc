@@ -46,6 +46,12 @@ TEST_F(PruneTest, KeepsTheChainOfAnIncrementThatBeganAfterItsListing) {
   EXPECT_TRUE(OldIsClosed());
 }
 
+TEST_F(PruneTest, LeavesNothingOfABackupThatAnotherRunHasRemoved) {
+  ASSERT_TRUE(repository_.Remove(old_).ok());
+  EXPECT_THAT(PruneListing(/*dry_run=*/false), testing::IsEmpty());
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/1/old"));
+}
+
 TEST_F(PruneTest, ADryRunClosesNothingAndARealOneLeavesNothing) {
   EXPECT_THAT(PruneListing(/*dry_run=*/true), testing::ElementsAre("old"));
   EXPECT_FALSE(OldIsClosed());

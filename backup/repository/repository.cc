@@ -133,6 +133,15 @@ absl::Status Repository::CheckClaim(const Manifest& backup) {
                        backup.name);
 }
 
+// The manifest comes last, since another run's commit removes the other two.
+bool Repository::WasRemoved(const Manifest& backup) {
+  for (const char* file : {kWriterFile, kUnfinishedFile, kManifestFile}) {
+    if (!absl::IsNotFound(store_->Get(backup.Folder() + file, kMaxManifestBytes).status()))
+      return false;
+  }
+  return true;
+}
+
 absl::Status Repository::Begin(const Manifest& backup) {
   return store_->Put(backup.Folder() + kUnfinishedFile, backup.Encode());
 }
@@ -192,8 +201,10 @@ absl::Status Repository::Commit(const Manifest& backup) {
 }
 
 absl::Status Repository::Remove(const Manifest& backup) {
-  // Removing backups is the way out of a full disk.
-  if (absl::Status s = Begin(backup); !s.ok() && !absl::IsResourceExhausted(s)) return s;
+  // Removing backups is the way out of a full disk, and another run may be removing this one.
+  if (absl::Status s = Begin(backup);
+      !s.ok() && !absl::IsResourceExhausted(s) && !absl::IsNotFound(s))
+    return s;
   RETURN_IF_ERROR(store_->Remove(backup.Folder() + kManifestFile));
   RETURN_IF_ERROR(catalog_.Unmark(backup));
   for (const char* part : {kTxnPart, kRawPart, kChangedPart})

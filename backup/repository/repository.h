@@ -54,6 +54,8 @@ class Repository {
   // AlreadyExists if another run has taken the backup over, or has completed it.  Checkpoints,
   // WriteMeta and Commit check this themselves.
   absl::Status CheckClaim(const Manifest& backup);
+  // Whether a backup that was claimed is surely gone.
+  bool WasRemoved(const Manifest& backup);
   // Returns BackupPart::meta_sha256.
   absl::StatusOr<std::string> WriteMeta(const Manifest& backup, const std::string& part,
                                         const backup::BackupMeta& meta);

@@ -254,6 +254,12 @@ class BackupRun {
     absl::Status status = CheckHistory(backup, parent);
     if (status.ok()) status = writer.Write();
     if (status.ok()) status = Commit(backup, parent);
+    if (!status.ok() && !absl::IsUnavailable(status) && repository_.WasRemoved(backup)) {
+      // No pruning would find what this run has written since.
+      repository_.objects().RemoveFolder(backup.Folder()).IgnoreError();
+      writer.ReleaseGc();
+      return AlreadyExists("another run has removed backup {}", backup.name);
+    }
     if (absl::IsAlreadyExists(status)) return status;  // The files and the hold are another run's.
     // Nothing of it is worth resuming.
     const bool hopeless = absl::IsOutOfRange(status) || absl::IsDataLoss(status) ||

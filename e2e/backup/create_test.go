@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/tikvrpc"
 
 	"e2e/process/cluster"
@@ -37,6 +39,22 @@ func TestLaterRunTakesOver(t *testing.T) {
 	second.Wait()
 	contains(t, secondSaid.String(), "another run has")
 	s.ctl("backup", "verify", url)
+}
+
+func TestABackupThatIsPrunedWhileItRunsLeavesNothing(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.fill(s.txn(), 200)
+	slow := s.launch(s.command("backup", "create", url, "--name", "slow", "--rate-limit", "16KiB"))
+	s.awaitWhile(slow, "its start", func() bool { return strings.Contains(s.ctl("gc"), "backup-") })
+	must(t, slow.Process.Signal(syscall.SIGSTOP))
+	s.backUp(url, "--keep-last", "1")
+	must(t, slow.Process.Signal(syscall.SIGCONT))
+	contains(t, slow.output(), "another run has removed backup slow")
+	left, err := filepath.Glob(url + "/*/slow")
+	must(t, err)
+	require.Empty(t, left)
 }
 
 func TestSimultaneousRunsOfOneName(t *testing.T) {
