@@ -23,7 +23,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StandbyState, position, pending_
                                                 increment_ts, source_epoch, origin,
                                                 reloads_former_primary, without_access,
                                                 source_has_raw, pending_deletions, attempt,
-                                                attempt_generation, detaching)
+                                                attempt_generation, detaching, etcd_ts)
 
 namespace {
 

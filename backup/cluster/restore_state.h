@@ -61,6 +61,7 @@ struct StandbyState {
   std::string attempt = {};
   uint64_t attempt_generation = 0;
   bool detaching = false;  // A promotion with --detach has begun to load etcd keys: no way back.
+  uint64_t etcd_ts = 0;    // Of the backup whose etcd keys a promotion has begun to load.
 };
 
 // A plain value.

@@ -38,14 +38,15 @@ class Promoter {
           Annotate(Open(promotion), "the promotion is decided but unfinished, so run this again"));
     }
     RETURN_IF_ERROR(run_.claim().Finish());
-    RETURN_IF_ERROR(CheckNotReplaced());
+    RETURN_IF_ERROR(CheckIsSuccessor());
     return state();
   }
 
   absl::Status Cancel() {
     RETURN_IF_ERROR(CheckIsStandby());
     if (state().sealed()) return TooLateToCancel();
-    if (state().phase != RestorePhase::kPromoting) return absl::OkStatus();
+    if (!state().follows()) return absl::OkStatus();
+    if (state().phase == RestorePhase::kFollowing) return CancelBeforeItBegins();
     RETURN_IF_ERROR(run_.CheckReadable());  // In another bucket, the attempt would look undecided.
     RETURN_IF_ERROR(run_.TakeOver([this] {
       return state().phase == RestorePhase::kPromoting ? CheckNotDetaching()
@@ -63,8 +64,8 @@ class Promoter {
 
   static absl::Status Preceded(const Promotion& other) {
     return FailedPrecondition(
-        "cluster {} was promoted first, and has written no log since: keep this one as its "
-        "standby, or promote it with --detach",
+        "cluster {} was promoted first, and has written no log since. If it is alive, see that "
+        "`tikv-ctl backup follow` runs there and try again; only if it is lost, use --detach",
         other.successor);
   }
 
@@ -72,6 +73,22 @@ class Promoter {
     if (state().standby && !state().aborted()) return absl::OkStatus();
     return protocol::WithReason(protocol::Reasons::NOT_A_STANDBY,
                                 FailedPrecondition("the cluster is not a standby"));
+  }
+
+  // A promotion may have stalled before it took the standby over.
+  absl::Status CancelBeforeItBegins() {
+    return run_.TakeOver([this] {
+      if (state().phase != RestorePhase::kFollowing)
+        return Aborted("a promotion has just begun; run this again");
+      standby().attempt = NewAttempt();
+      return absl::OkStatus();
+    });
+  }
+
+  // Each promotion and each cancellation changes the attempt.
+  absl::Status CheckNotSuperseded() {
+    return standby().attempt == first_attempt_ ? absl::OkStatus()
+                                               : Aborted("another run has taken over");
   }
 
   absl::Status CheckNotDetaching() {
@@ -90,10 +107,18 @@ class Promoter {
         "`tikv-ctl format`, or promote with --accept-loss");
   }
 
-  // The promotion may be from long ago.
-  absl::Status CheckNotReplaced() {
-    if (standby().attempt.empty()) return absl::OkStatus();
+  // The promotion may be from long ago, or have been a drill.
+  absl::Status CheckIsSuccessor() {
+    if (standby().attempt.empty() && options_.mode == PromotionMode::kDetach)
+      return absl::OkStatus();
     ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    if (standby().attempt.empty()) {  // Release 0.2.0 has recorded no attempts.
+      if (succession.Primary(state().source) == cluster_.id()) return absl::OkStatus();
+      return FailedPrecondition(
+          "the cluster is not a standby: it was opened with --detach, so it has not taken the "
+          "primary's place and lacks the commits after {}",
+          TimeText(state().ts));
+    }
     if (succession.promotions.size() <= state().generation + 1) return absl::OkStatus();
     return FailedPrecondition(
         "the cluster is not a standby: cluster {} has replaced it since its promotion",
@@ -107,9 +132,8 @@ class Promoter {
       return FormatTooOld();
     RETURN_IF_ERROR(run_.CheckReadable());
     ASSIGN_OR_RETURN(const uint64_t generation, GenerationToEnd());
-    const std::string history = state().history;
     RETURN_IF_ERROR(run_.TakeOver([&]() -> absl::Status {
-      if (state().history != history) return Aborted("another run has taken over");
+      RETURN_IF_ERROR(CheckNotSuperseded());
       RETURN_IF_ERROR(CheckNotDetaching());
       if (!standby().attempt.empty())
         RETURN_IF_ERROR(
@@ -319,12 +343,14 @@ class Promoter {
       return succession.promotions.back();
     cluster_.ReleaseGc(ChainHolder(repository_));
     state().MoveTo(RestorePhase::kFollowing);
+    standby().attempt = NewAttempt();  // It tells the follower to go on, also after a detach.
     RETURN_IF_ERROR(run_.claim().Save());
     return std::nullopt;
   }
 
   absl::StatusOr<Promotion> Detach() {
-    RETURN_IF_ERROR(run_.TakeOver([this] {
+    RETURN_IF_ERROR(run_.TakeOver([this]() -> absl::Status {
+      RETURN_IF_ERROR(CheckNotSuperseded());
       state().MoveTo(RestorePhase::kPromoting);
       return absl::OkStatus();
     }));
@@ -405,6 +431,7 @@ class Promoter {
   Clock& clock_ = cluster_.clock();
   CatalogStore& catalog_ = repository_.catalog();
   StandbyRun run_;
+  const std::string first_attempt_ = state().standby.value_or(StandbyState()).attempt;
 };
 
 }  // namespace

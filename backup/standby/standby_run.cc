@@ -42,12 +42,17 @@ absl::Status StandbyRun::CheckReadable() {
       repository_.Url(), state().Primary(), TimeText(position));
 }
 
-// The run that has the claim changes it every few seconds, which makes an attempt fail.
+// The run that has the claim changes it every few seconds, which makes an attempt fail.  But a new
+// token is that of a later run, which may have cancelled this one.
 absl::Status StandbyRun::TakeOver(absl::FunctionRef<absl::Status()> prepare) {
   constexpr int kAttempts = 10;
+  const std::string history = state().history;
+  uint64_t token = 0;
   for (int attempt = 1;; ++attempt) {
     RETURN_IF_ERROR(Refresh());
-    if (!state().follows()) return Aborted("another run has taken over");
+    if (attempt == 1) token = state().token;
+    if (!state().follows() || state().history != history || state().token != token)
+      return Aborted("another run has taken over");
     RETURN_IF_ERROR(prepare());
     standby().without_access |= options_.without_access;
     absl::Status taken = claim_.Acquire(RestoreState(state()), absl::OkStatus);

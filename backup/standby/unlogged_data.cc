@@ -45,6 +45,9 @@ class UnloggedDataLoader {
       }
       has_raw = true;
     }
+    if (!has_etcd_keys && standby().HasFormerEtcdKeys())
+      progress_.Warn(
+          "no backup has etcd keys, so this cluster keeps those that it had as the primary");
     if (standby().source_has_raw && !(is_final && cluster_.can_hand_over()))
       progress_.Warn(standby().raw_ts == 0 ? "the primary had raw keys, which this cluster lacks"
                                            : fmt::format("raw keys have no log, and are as of {}",
@@ -79,13 +82,16 @@ class UnloggedDataLoader {
                             const Promotion& promotion) {
     if (!details.etcd_keys.empty() && backup.Id() != promotion.backup)
       progress_.Warn(fmt::format("etcd keys have no log, and are as of {}", TimeText(backup.ts)));
-    if (promotion.successor == 0 && !details.etcd_keys.empty()) {
-      standby().detaching = true;
+    // An interrupted run may have loaded keys that this backup no longer has.
+    const bool replaces =
+        standby().HasFormerEtcdKeys() || (standby().etcd_ts != 0 && standby().etcd_ts != backup.ts);
+    if (!details.etcd_keys.empty()) {
+      standby().detaching |= promotion.successor == 0;
+      if (standby().etcd_ts == 0) standby().etcd_ts = backup.ts;
       RETURN_IF_ERROR(run_.claim().Save());
     }
-    return RestoreEtcdKeys(
-        &cluster_, details.etcd_keys,
-        standby().HasFormerEtcdKeys() ? EtcdMerge::kMirror : EtcdMerge::kOverwrite, &run_.claim());
+    return RestoreEtcdKeys(&cluster_, details.etcd_keys,
+                           replaces ? EtcdMerge::kMirror : EtcdMerge::kOverwrite, &run_.claim());
   }
 
   ClusterLink& cluster_;

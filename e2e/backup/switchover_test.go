@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -181,10 +182,34 @@ func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
 	p.primary.refuses("is decided", "standby", "switchover", url, "--cancel")
 }
 
+func TestACancelledDetachLetsTheFollowerGoOn(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := single(t, allow(url)+quickFeed), single(t, allow(url))
+	primary.ctl("txn", "put", "a", "1")
+	writer := primary.followInto(url)
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+	must(t, follower.Process.Signal(syscall.SIGSTOP))
+	// The run takes the standby over, and then hangs in a bucket that never answers.
+	folders, err := os.ReadDir(url)
+	must(t, err)
+	silent := t.TempDir()
+	must(t, os.Mkdir(filepath.Join(silent, folders[0].Name()), 0o755))
+	must(t, syscall.Mkfifo(filepath.Join(silent, folders[0].Name(), ".latest-txn.json"), 0o644))
+	detach := standby.launch(standby.command("standby", "promote", silent, "--detach"))
+	standby.awaitWhile(detach, "its start", func() bool { return strings.Contains(standby.ctl("standby", "status"), "--cancel") })
+	detach.kill()
+	standby.ctl("standby", "promote", url, "--cancel")
+	must(t, follower.Process.Signal(syscall.SIGCONT))
+	primary.ctl("txn", "put", "a", "2")
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+}
+
 // promoteUntilEtcdKeys pauses a promotion as soon as it has loaded the first of the primary's etcd keys.
-func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, standby *site, run *daemon) {
+func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, primary, standby *site, run *daemon) {
 	url = t.TempDir()
-	primary := single(t, allow(url)+quickFeed)
+	primary = single(t, allow(url)+quickFeed)
 	primary.ctl("txn", "put", "a", "1")
 	source, value := primary.etcd(), strings.Repeat("v", 300<<10) // A batch for each key.
 	for i := range 40 {
@@ -200,12 +225,12 @@ func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, standby *site,
 	run = standby.launch(standby.command("standby", "promote", url, flag))
 	<-first
 	run.Process.Signal(syscall.SIGSTOP)
-	return url, standby, run
+	return url, primary, standby, run
 }
 
 func TestAStalledPromotionOverwritesNoEtcdKeys(t *testing.T) {
 	t.Parallel()
-	url, standby, stalled := promoteUntilEtcdKeys(t, "--accept-loss")
+	url, _, standby, stalled := promoteUntilEtcdKeys(t, "--accept-loss")
 	standby.ctl("standby", "promote", url)
 	etcd := standby.etcd()
 	_, err := etcd.Put(standby.ctx, "/app/39", "new")
@@ -220,9 +245,21 @@ func TestAStalledPromotionOverwritesNoEtcdKeys(t *testing.T) {
 // As a standby again, it would keep keys that the primary may delete.
 func TestADetachThatHasLoadedEtcdKeysCanOnlyBeFinished(t *testing.T) {
 	t.Parallel()
-	url, standby, run := promoteUntilEtcdKeys(t, "--detach")
+	url, primary, standby, run := promoteUntilEtcdKeys(t, "--detach")
 	run.kill()
 	standby.refuses("to finish it", "standby", "promote", url, "--cancel")
+	_, err := primary.etcd().Delete(primary.ctx, "/app/00")
+	must(t, err)
+	primary.backUp(url, "--incremental")
+	contains(t, standby.ctl("standby", "promote", url, "--detach"), "takes writes")
+	found, err := standby.etcd().Get(standby.ctx, "/app/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	must(t, err)
+	require.EqualValues(t, 39, found.Count, "a key of the first run has stayed")
+
+	// A drill must not pass for the real thing.
+	for _, verb := range []string{"switchover", "promote"} {
+		standby.refuses("opened with --detach", "standby", verb, url)
+	}
 	contains(t, standby.ctl("standby", "promote", url, "--detach"), "takes writes")
 }
 
@@ -233,7 +270,7 @@ func TestReloadSparesADetachedPrimary(t *testing.T) {
 	p := newPair(url, first, single(t, allow(url)+quickFeed))
 	p.switchOver()
 	p.catchUp()
-	first.ctl("standby", "promote", url, "--detach")
+	contains(t, first.ctl("standby", "promote", t.TempDir(), "--detach"), "that it had as the primary")
 	first.ctl("txn", "put", "a", "1")
 	first.ctl("standby", "follow", url, "--reload")
 	contains(t, first.pairs(), "a 1")

@@ -211,11 +211,17 @@ class DrillStorm {
   void CancelPromotion() {
     Site& site = deployment_.AnyStandby();
     Program& promotion = deployment_.Promote(site, Mode::kAuto);
-    Stall(promotion, {".outcome put"});
-    if (random_.OneIn(2)) promotion.Kill();
-    Attend(deployment_.CancelPromotion(site));
+    const bool has_begun =
+        random_.OneIn(2) &&
+        promotion.StallAt({1, random_.OneIn(2) ? "/Txn" : "/KvPrepareFlashback"});
+    if (!has_begun) Stall(promotion, {".outcome put"});
+    if (random_.OneIn(3)) promotion.Kill();
+    Program& cancel = deployment_.CancelPromotion(site);
+    Attend(cancel);
+    const bool cancelled = has_begun && cancel.Wait().ok() && promotion.running();
     promotion.Resume();
-    promotion.Wait().IgnoreError();
+    if (promotion.Wait().ok() && cancelled)
+      world_.Violate("I56", "a promotion has succeeded after it was cancelled");
   }
 
   void Split(Site& site) {
