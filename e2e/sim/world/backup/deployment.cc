@@ -106,11 +106,8 @@ Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind) {
 void Deployment::CheckRetention() {
   const client::Catalog catalog = world_.OpenRepository(nullptr)->catalog().Load(first_.id).value();
   uint64_t last_full_ts = 0;
-  // A failover may have abandoned the backups that allowed the pruning.
-  for (const auto* backups : {&catalog.complete, &catalog.abandoned}) {
-    for (const auto& [name, backup] : *backups) {
-      if (!backup.incremental()) last_full_ts = std::max(last_full_ts, backup.ts);
-    }
+  for (const auto& [name, backup] : catalog.complete) {
+    if (!backup.incremental()) last_full_ts = std::max(last_full_ts, backup.ts);
   }
   for (const client::Manifest& backup : backups_) {
     if (backup.ts <= last_full_ts || backup.ts > catalog.succession.EndOf(backup.generation))
