@@ -177,10 +177,11 @@ const Manifest* Catalog::IncrementFrom(uint64_t ts, uint64_t generation) const {
 }
 
 // A standby takes increments only where the log does not lead.
-bool Catalog::IsPinned(const Manifest& backup, WallTime now) const {
+// A standby may need the increments after its position.  If it is promoted there, it abandons all
+// later backups, so none of them replaces an earlier one.
+bool Catalog::IsAheadOfStandby(uint64_t ts, WallTime now) const {
   return std::ranges::any_of(pins, [&](const StandbyPin& pin) {
-    if (!pin.IsLive(now) || backup.ts < pin.ts) return false;
-    return pin.loading || (backup.incremental() && backup.ts > std::max(pin.ts, log.Reach(pin.ts)));
+    return pin.IsLive(now) && (pin.ts < ts || (pin.loading && pin.ts == ts));
   });
 }
 
@@ -291,10 +292,12 @@ std::vector<const Manifest*> Catalog::Expired(
   const auto is_scarce = [&](const auto& part) {
     return part.first != kChangedPart && part.second.size > 0 && intact_parts[part.first] < wanted;
   };
+  uint64_t oldest_intact_txn = UINT64_MAX;  // A promotion from then on includes that chain.
   for (const Manifest* backup : newest_first) {
     const auto base = bases.find(backup->name);
     if (base == bases.end()) continue;
-    const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce);
+    const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce) ||
+                        (backup->Kind() == kTxnPart && IsAheadOfStandby(oldest_intact_txn, now));
     if (!(needed || is_recent(*backup)) || !kept.insert(base->second->name).second) continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
     if (!needed || (!base->second->requested && retention.keep_last > 0)) continue;
@@ -302,6 +305,8 @@ std::vector<const Manifest*> Catalog::Expired(
     if (!std::ranges::all_of(chain, [&](const Manifest* link) { return is_intact(*link); }))
       continue;
     ++intact;
+    if (backup->Kind() == kTxnPart)
+      oldest_intact_txn = std::max(base->second->ts, base->second->last_deletion_ts);
     for (const auto& [name, part] : base->second->parts) ++intact_parts[name];
   }
   std::vector<const Manifest*> expired;
@@ -314,7 +319,7 @@ std::vector<const Manifest*> Catalog::Expired(
   for (const Manifest* backup : newest_first) {
     if (const auto base = bases.find(backup->name); base != bases.end()) {
       // A chain that went on while a kept full backup ran may be the only one with those times.
-      if (backup->ts > oldest_kept || IsPinned(*backup, now)) kept.insert(base->second->name);
+      if (backup->ts > oldest_kept) kept.insert(base->second->name);
       if (!kept.contains(base->second->name)) expired.push_back(backup);
     } else if (intact < wanted || backup->ts >= oldest_kept || is_recent(*backup)) {
       kept_orphans.insert(backup->base.ts);

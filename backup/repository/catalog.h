@@ -87,7 +87,8 @@ struct Catalog {
   // The complete increments that need the backup `name`, each before its parent.
   std::vector<const Manifest*> Descendants(const std::string& name) const;
   // What may be removed, each before its parent.  A chain counts towards `keep_last` only if its
-  // full backup was requested, and each of its backups `is_intact`.  One intact chain always stays.
+  // full backup was requested, and each of its backups `is_intact`.  One intact chain always stays,
+  // and so do all from the last intact one that began before a standby's position.
   std::vector<const Manifest*> Expired(const Retention& retention, WallTime now,
                                        absl::FunctionRef<bool(const Manifest&)> is_intact) const;
 
@@ -106,7 +107,7 @@ struct Catalog {
  private:
   absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,
                                               const std::string& only) const;
-  bool IsPinned(const Manifest& backup, WallTime now) const;
+  bool IsAheadOfStandby(uint64_t ts, WallTime now) const;
   const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
   std::map<std::string, const Manifest*> Bases(bool with_marked) const;

@@ -181,9 +181,21 @@ TEST_F(CatalogTest, TheLogAddsWhatTheBackupsLack) {
 TEST_F(CatalogTest, AChainStaysWhileAStandbyNeedsIt) {
   catalog_.pins = {{.ts = Second(25)}};
   EXPECT_EQ(Expired({}), "");
-  catalog_.pins = {{.ts = Second(30), .loading = true}};
+  catalog_.pins = {{.ts = Second(40), .loading = true}};
   EXPECT_EQ(Expired({}), "");
-  catalog_.pins = {{.ts = Second(30)}};
+  catalog_.pins = {{.ts = Second(40)}};
+  EXPECT_EQ(Expired({}), "a2 a1 a ");
+}
+
+TEST_F(CatalogTest, AChainThatAPromotionMayAbandonReplacesNone) {
+  Add("c", 55);
+  catalog_.log = LogIndex({{Second(10), Second(58)}});
+  catalog_.pins = {{.ts = Second(54)}};
+  EXPECT_EQ(Expired({}), "a2 a1 a ");
+  EXPECT_EQ(Expired({}, "b "), "");
+  catalog_.pins = {{.ts = Second(56)}};
+  EXPECT_EQ(Expired({}), "b1 b a2 a1 a ");
+  catalog_.complete["c"].last_deletion_ts = Second(57);
   EXPECT_EQ(Expired({}), "a2 a1 a ");
 }
 
