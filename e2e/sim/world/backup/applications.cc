@@ -1,5 +1,7 @@
 #include "e2e/sim/world/backup/applications.h"
 
+#include <ranges>
+
 #include "backup/cluster/restore_claim.h"
 #include "client/txn/async_snapshot.h"
 #include "client/txn/async_txn.h"
@@ -23,6 +25,11 @@ absl::StatusOr<Response> CallRaw(Program& program, const std::string& method, Re
 // Keys of the first sort before the lanes, and so become primary keys.
 const char* ScratchFolder(Random* random) {
   return random->OneIn(2) ? "early-scratch/" : "scratch/";
+}
+
+bool HasFailedOverSince(const client::Succession& all, uint64_t generation) {
+  return !std::ranges::all_of(all.promotions | std::views::drop(generation),
+                              &client::Promotion::clean);
 }
 
 }  // namespace
@@ -151,19 +158,30 @@ absl::Status Applications::PutRaw(Program& program) {
   return absl::OkStatus();
 }
 
+std::vector<std::string> Applications::RawKeys() const {
+  const auto keys = std::views::keys(raw_keys_);
+  return {keys.begin(), keys.end()};
+}
+
+void Applications::OnBackup(const client::Manifest& backup,
+                            const std::vector<std::string>& raw_keys) {
+  const client::Succession all = succession();
+  if (!backup.parts.contains(client::kRawPart) || backup.generation != all.generation()) return;
+  for (const std::string& key : raw_keys) {
+    if (!HasFailedOverSince(all, raw_keys_.at(key))) raw_keys_.at(key) = backup.generation + 1;
+  }
+}
+
 absl::Status Applications::CheckRawKeys(Program& program) {
   const client::Succession all = succession();
   for (const auto& [key, generation] : raw_keys_) {
-    if (!std::all_of(all.promotions.begin() + static_cast<ptrdiff_t>(generation),
-                     all.promotions.end(), std::mem_fn(&client::Promotion::clean)))
-      continue;
+    if (HasFailedOverSince(all, generation)) continue;
     kvrpcpb::RawGetRequest request;
     request.set_key(key);
     ASSIGN_OR_RETURN(const auto found,
                      CallRaw<kvrpcpb::RawGetResponse>(program, "RawGet", request));
     if (found.not_found())
-      world_.Violate(
-          "I57", fmt::format("a switchover has lost the key {} of generation {}", key, generation));
+      world_.Violate("I57", fmt::format("a promotion has lost the key {}", key));
   }
   return absl::OkStatus();
 }

@@ -24,7 +24,11 @@ class Applications {
   void Expect(const std::string& reader, const Pairs& pairs, uint64_t ts, uint64_t first_generation,
               uint64_t last_generation);
   static absl::StatusOr<Pairs> Scan(Program& program, uint64_t ts);
-  // Those that were acknowledged since the last failover must be there.
+  // Those that have been acknowledged so far.
+  std::vector<std::string> RawKeys() const;
+  // `backup` has just been completed, and began after `raw_keys` were acknowledged.
+  void OnBackup(const client::Manifest& backup, const std::vector<std::string>& raw_keys);
+  // A key may be missing only after a failover that came before any backup of it.
   absl::Status CheckRawKeys(Program& program);
   // Checks all reads so far.
   void Judge();
@@ -59,7 +63,8 @@ class Applications {
   PdSettings settings_{&world_};
   Lanes lanes_;
   std::vector<Snapshot> snapshots_;
-  std::map<std::string, uint64_t> raw_keys_;  // With their generations.
+  // With the first generation in which a failover may lose them.
+  std::map<std::string, uint64_t> raw_keys_;
   client::WatchOptions watch_;
   std::map<size_t, size_t> watched_heads_;  // By lane, at that position.
   MonotonicTime last_commit_;

@@ -92,10 +92,12 @@ Program& Deployment::CancelPromotion(Site& site) {
 Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind) {
   return Launch(
       site, "backup create", [this, kind, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
+        const std::vector<std::string> raw_keys = applications_.RawKeys();
         ASSIGN_OR_RETURN(
             const client::Manifest backup,
             client::CreateBackup(p.cluster(), p.repository(), {.kind = kind}, p.progress()));
         backups_.push_back(backup);
+        applications_.OnBackup(backup, raw_keys);
         return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
                                            p.threads().clock().Wall(), p.progress())
                             .status()

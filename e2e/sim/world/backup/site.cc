@@ -205,6 +205,9 @@ Program::Program(DrillWorld* world, Site* site, const std::string& name)
             if (line.find('%') == line.npos)
               world_.Note(fmt::format("{}: {}", machine_.name(), line.substr(0, line.size() - 1)));
             if (line.starts_with("making a full backup")) ++world_.report.counts["broken chains"];
+            if (line.starts_with("making a full backup: garbage collection has passed"))
+              ++world_.report.counts["chains that GC has ended"];
+            if (line.starts_with("warning: cannot hold GC")) ++world_.report.counts["failed holds"];
           }),
       port_(std::make_shared<SimClusterPort>(world, &machine_, &fibers_, &trap_,
                                              site->pd_address())) {}

@@ -120,7 +120,20 @@ class DrillStorm {
         .Wait()
         .IgnoreError();
     Sleep(world_.UpTo(Seconds(20)));
+    if (world_.plan.options.gc_lifetime > Duration::zero() && random_.OneIn(2)) OutlastGc();
     deployment_.set_log_stopped_at(nullptr);
+  }
+
+  // Without the log, only the chain's own hold keeps the versions that its next increment needs.
+  void OutlastGc() {
+    Sleep(world_.plan.options.gc_lifetime + Seconds(20));
+    deployment_.BackUp(deployment_.Primary(), client::BackupOptions::Kind::kIncremental)
+        .Wait()
+        .IgnoreError();
+    auto& counts = world_.report.counts;
+    if (deployment_.applications().succession().promotions.empty() && counts["failed holds"] == 0 &&
+        counts["chains that GC has ended"] > 0)
+      world_.Violate("I60", "GC has ended the chain of backups");
   }
 
   void RunSecondCopy(Site& site) {
