@@ -12,7 +12,7 @@ namespace tikv::protocol {
 using Reasons = replicapb::ReasonFields;
 using Reason = Reasons::Reason;
 
-// PD's HTTP API declares a reason in this header, by its name in the enum.
+// The servers' HTTP APIs declare a reason in this header, by its name in the enum.
 inline constexpr char kReasonHeader[] = "Tikv-Reason";
 // UNDECLARED for a name that this version does not know.
 Reason ParseReason(std::string_view name);

@@ -42,7 +42,7 @@ func changeStoreConfig(t *testing.T, store *cluster.Process, change string) stri
 	}
 	defer reply.Body.Close()
 	text, _ := io.ReadAll(reply.Body)
-	return fmt.Sprintf("%d %s", reply.StatusCode, text)
+	return fmt.Sprintf("%d %s%s", reply.StatusCode, text, reply.Header.Get("Tikv-Reason"))
 }
 
 // storeSetting is a value of GET /config, as text.
@@ -168,7 +168,8 @@ raftstore.prevot = true
 	t.Run("OnlineChangesSayWhatTheyDo", func(t *testing.T) {
 		wants(t, changeStoreConfig(t, store, `{"backup.batch-size":2}`), "400", "backup.batch-size has no effect")
 		wants(t, changeStoreConfig(t, store, `{"security.encryption.data-encryption-method":"aes256-ctr"}`),
-			"400", "data-encryption-method")
+			"400", "data-encryption-method", "NEEDS_RESTART")
+		wants(t, changeStoreConfig(t, store, `{"cannot be changed":1}`), "400", "OTHER")
 	})
 	t.Run("ALowerIntervalEndsTheWait", func(t *testing.T) {
 		safeTS := func() uint64 {

@@ -4,6 +4,7 @@
 
 #include "lib/config/bind.h"
 #include "lib/config/literal.h"
+#include "lib/config/needs_restart.h"
 #include "lib/config/toml_edit.h"
 
 namespace tikv::config {
@@ -79,8 +80,8 @@ absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool onli
   // What is wrong in itself comes first: who reads of a restart would restart for nothing.
   RETURN_IF_ERROR(FirstOf(findings.unknown));
   if (fixed.ok()) return std::move(findings.no_effect);
-  if (findings.no_effect.empty()) return fixed;
-  return InvalidArgument("{}; {}", Message(fixed), fmt::join(findings.no_effect, "; "));
+  findings.no_effect.emplace(findings.no_effect.begin(), Message(fixed));
+  return MarkNeedsRestart(InvalidArgument("{}", fmt::join(findings.no_effect, "; ")));
 }
 
 }  // namespace internal

@@ -62,6 +62,7 @@ struct LiveConfig {
   std::string taken;    // What it took over last; empty: it has what it started with.
   std::string refused;  // What it did not take, and why.
   std::string why;
+  std::optional<bool> needs_restart;  // Unset if it has declared no reason.
 
   template <class F>
   void Fields(F& f) {
@@ -70,6 +71,7 @@ struct LiveConfig {
     f("taken", taken);
     f("refused", refused);
     f("why", why);
+    f("needsRestart", needs_restart);
   }
   friend bool operator==(const LiveConfig&, const LiveConfig&) = default;
 };

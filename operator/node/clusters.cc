@@ -314,8 +314,9 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
                  },
                  [&](const reconcile::Configure& ask) -> absl::Status {
                    ASSIGN_OR_RETURN(PdPort* const port, Reach(owner, *memory));
-                   ASSIGN_OR_RETURN(std::string refusal, port->Post(ask.url, ask.body));
-                   memory->configured.push_back({ask.who, ask.config, std::move(refusal)});
+                   ASSIGN_OR_RETURN(const auto refusal, port->Post(ask.url, ask.body));
+                   memory->configured.push_back(
+                       {ask.who, ask.config, refusal.text, refusal.needs_restart});
                    return absl::OkStatus();
                  },
                  [&](const reconcile::SetRootPassword& ask) -> absl::Status {

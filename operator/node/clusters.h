@@ -17,6 +17,7 @@
 #include "operator/node/root_password.h"
 #include "operator/node/tenant_secrets.h"
 #include "operator/node/x509.h"
+#include "operator/pdapi/refusal.h"
 
 namespace tikv_operator::node {
 
@@ -27,8 +28,9 @@ class PdPort {
   // `address` is "host:port" of any member.
   virtual absl::StatusOr<pdapi::Picture> Look(const std::string& address, pdapi::Extras extras) = 0;
   virtual absl::Status Do(const std::string& address, const pdapi::Call& call) = 0;
-  // Posts JSON; what the program says when it refuses, "" when it does not.
-  virtual absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) = 0;
+  // Posts JSON.
+  virtual absl::StatusOr<pdapi::ConfigRefusal> Post(const std::string& url,
+                                                    const std::string& body) = 0;
   // See reconcile::Probe.
   virtual absl::Status Probe(const std::string& address, bool connect) = 0;
 };

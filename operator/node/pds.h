@@ -28,7 +28,8 @@ class HttpPds final : public PdPort {
   absl::Status Do(const std::string& address, const pdapi::Call& call) override {
     return pdapi::Do(&http_, scheme_ + address, call);
   }
-  absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) override {
+  absl::StatusOr<pdapi::ConfigRefusal> Post(const std::string& url,
+                                            const std::string& body) override {
     return pdapi::Post(&http_, url, body);
   }
   absl::Status Probe(const std::string& address, bool connect) override {

@@ -238,15 +238,18 @@ absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& cal
   return Refusal(request, response);
 }
 
-absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& url,
-                                 const std::string& body) {
+absl::StatusOr<ConfigRefusal> Post(tikv::http::Client* http, const std::string& url,
+                                   const std::string& body) {
   tikv::http::ClientRequest request{"POST", url, {{"Content-Type", "application/json"}}, body};
   ASSIGN_OR_RETURN(const Response response, http->Fetch(std::move(request)));
-  if (response.status == 200) return std::string();
+  if (response.status == 200) return ConfigRefusal();
   // An answer of another kind than a refusal, such as 503 while PD has no leader, may change.
   if (response.status > 500) return tikv::Unavailable("{}: {}", response.status, response.body);
   const std::string said = response.body.substr(0, response.body.find('\n')).substr(0, kShown);
-  return said.empty() ? fmt::format("status {}", response.status) : said;
+  ConfigRefusal refusal{said.empty() ? fmt::format("status {}", response.status) : said};
+  if (const auto reason = tikv::http::FindHeader(response.headers, protocol::kReasonHeader))
+    refusal.needs_restart = protocol::ParseReason(*reason) == protocol::Reasons::NEEDS_RESTART;
+  return refusal;
 }
 
 absl::Status Probe(tikv::http::Client* http, const std::string& address, bool connect) {

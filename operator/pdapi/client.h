@@ -9,6 +9,7 @@
 
 #include "lib/http/client.h"
 #include "operator/pdapi/picture.h"
+#include "operator/pdapi/refusal.h"
 
 namespace tikv_operator::pdapi {
 
@@ -22,9 +23,9 @@ absl::StatusOr<Picture> Look(tikv::http::Client* http, const std::string& pd, ab
 // FailedPrecondition, with PD's words, when it refuses.
 absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& call);
 
-// Posts JSON to a program of the cluster.  What it says when it refuses, "" when it does not.
-absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& url,
-                                 const std::string& body);
+// Posts JSON to a program of the cluster.
+absl::StatusOr<ConfigRefusal> Post(tikv::http::Client* http, const std::string& url,
+                                   const std::string& body);
 
 // Whether the host in "host:port" resolves and, with `connect`, whether something listens there.
 absl::Status Probe(tikv::http::Client* http, const std::string& address, bool connect);

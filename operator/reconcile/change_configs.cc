@@ -17,8 +17,9 @@ constexpr int64_t kFormatThatResets = 9;   // From this one on, every PD member 
 constexpr char kLogLevel[] = "log.level";  // The only key that a member of PD changes for itself.
 
 // Whether the program would take it when it starts.  What it never takes would only break it.
-bool WantsRestart(const std::string& refusal) {
-  return refusal.find("not be changed") != std::string::npos;
+bool WantsRestart(const api::LiveConfig& config) {
+  // Releases up to 0.2.0 declare no reason.
+  return config.needs_restart.value_or(config.why.find("not be changed") != std::string::npos);
 }
 
 // Notes what became of what `who` was asked.  True when there is news.
@@ -27,6 +28,7 @@ bool Hear(const Pass& pass, const std::string& who, api::LiveConfig* config) {
     if (answer.who != who || answer.config != config->asked) continue;
     (answer.refusal.empty() ? config->taken : config->refused) = config->asked;
     config->why = answer.refusal;
+    config->needs_restart = answer.needs_restart;
     config->asked.clear();
     return true;
   }
@@ -37,6 +39,7 @@ bool Hear(const Pass& pass, const std::string& who, api::LiveConfig* config) {
 void Forgive(api::LiveConfig* config) {
   config->refused.clear();
   config->why.clear();
+  config->needs_restart.reset();
 }
 
 // Of a config map; nullopt when it is gone.
@@ -79,7 +82,7 @@ void Compare(Pass& pass, Instance* instance) {
   const std::string& wanted = config.asked.empty() ? instance->group->config_map : config.asked;
   if (running == wanted) return Forgive(&config);
   if (config.refused == wanted) {
-    if (!WantsRestart(config.why)) {
+    if (!WantsRestart(config)) {
       return pass.Block("ConfigRefused", fmt::format("{}: {}", instance->meta.name, config.why));
     }
     instance->needs_restart = config.why;

@@ -21,8 +21,9 @@ namespace tikv_operator::reconcile {
 
 // What became of a Configure or SetRootPassword of the last pass.
 struct Configured {
-  std::string who, config;  // As asked.
-  std::string refusal;      // In the program's words; empty: it runs with it now.
+  std::string who, config;                 // As asked.
+  std::string refusal;                     // In the program's words; empty: it runs with it now.
+  std::optional<bool> needs_restart = {};  // Unset if it has declared no reason.
 };
 
 // A task of the last pass that failed.  What only has to be tried again (409, 429) does not count.

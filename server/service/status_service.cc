@@ -10,7 +10,9 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/config/needs_restart.h"
 #include "lib/tls/peer.h"
+#include "protocol/reason.h"
 #include "server/service/call_recorder.h"
 #include "server/service/symbols.h"
 
@@ -97,8 +99,12 @@ Response ChangeConfig(ConfigAccess* config, const Request& request) {
   if (remarks.ok()) return FromText(remarks);
   const absl::Status& status = remarks.status();
   const bool refused = absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status);
-  return Response::Text(refused ? 400 : 500,
-                        fmt::format("failed to update, error: {}\n", Message(status)));
+  Response response = Response::Text(refused ? 400 : 500,
+                                     fmt::format("failed to update, error: {}\n", Message(status)));
+  using protocol::Reasons;
+  const auto reason = tikv::config::NeedsRestart(status) ? Reasons::NEEDS_RESTART : Reasons::OTHER;
+  response.headers.emplace_back(protocol::kReasonHeader, Reasons::Reason_Name(reason));
+  return response;
 }
 
 void RegisterFixedAnswers(http::Router* router) {

@@ -75,9 +75,9 @@ struct World::PdDoor final : PdPort {
     if (!world->pd_.Do(call)) return tikv::FailedPrecondition("PD refuses");
     return absl::OkStatus();
   }
-  absl::StatusOr<std::string> Post(const std::string&, const std::string&) override {
+  absl::StatusOr<pdapi::ConfigRefusal> Post(const std::string&, const std::string&) override {
     if (!world->alive_) return tikv::Unavailable("the operator is dead");
-    return std::string();
+    return pdapi::ConfigRefusal();
   }
   absl::Status Probe(const std::string&, bool) override { return absl::OkStatus(); }
   World* const world;

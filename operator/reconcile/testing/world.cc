@@ -233,13 +233,16 @@ Observed World::Look() {
 void World::Carry(const Configure& action) {
   const Json body = Json::parse(action.body);
   const bool fixed = body.contains("server.addr"), faulty = body.contains("no-such-key");
-  const std::string refusal =
-      faulty ? "unknown key no-such-key" : (fixed ? "server.addr cannot be changed" : "");
+  // The words mislead.  Only the API version is refused as 0.2.0 does, without a declared reason.
+  const bool legacy = body.contains("storage.api-version");
+  std::string refusal = faulty ? "unknown key no-such-key: it cannot be changed" : "";
+  if (fixed && !faulty) refusal = legacy ? "server.addr cannot be changed" : "server.addr is fixed";
   if (refusal.empty() && body.is_object()) told_[action.who].update(body);
   if (const size_t query = action.url.find("?reset="); query != std::string::npos)
     told_[action.who].erase(action.url.substr(query + 7));
   if (refusal.empty() && !body.is_object()) told_[action.who] = body;
   configured_.push_back({action.who, action.config, refusal});
+  if (!refusal.empty() && !legacy) configured_.back().needs_restart = !faulty;
 }
 
 absl::Status World::Carry(const Action& action) {

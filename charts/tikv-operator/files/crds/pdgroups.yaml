@@ -114,5 +114,6 @@ spec:
                     taken: {type: string, description: Configuration that was last applied.}
                     refused: {type: string, description: Configuration that was rejected.}
                     why: {type: string, description: The server's reason for rejecting it.}
+                    needsRestart: {type: boolean, description: Whether the server would take it after a restart.}
                 sharedKeys: {type: array, items: {type: string}, description: The cluster-wide settings that are reset once they leave the spec. PD only.}
                 observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status reflects.}

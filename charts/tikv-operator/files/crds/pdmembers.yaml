@@ -80,6 +80,7 @@ spec:
                     taken: {type: string, description: Configuration that was last applied.}
                     refused: {type: string, description: Configuration that was rejected.}
                     why: {type: string, description: The server's reason for rejecting it.}
+                    needsRestart: {type: boolean, description: Whether the server would take it after a restart.}
                 leader: {type: boolean, description: Whether this member is the leader.}
                 recovered: {type: string, description: The last value of the annotation tikv.org/force-new-cluster that was acted on.}
                 conditions:

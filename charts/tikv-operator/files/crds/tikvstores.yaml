@@ -77,6 +77,7 @@ spec:
                     taken: {type: string, description: Configuration that was last applied.}
                     refused: {type: string, description: Configuration that was rejected.}
                     why: {type: string, description: The server's reason for rejecting it.}
+                    needsRestart: {type: boolean, description: Whether the server would take it after a restart.}
                 address: {type: string, description: Address for clients and other stores.}
                 leaders: {type: integer, format: int64, description: Number of regions that the store leads.}
                 regions: {type: integer, format: int64, description: Number of regions with a replica on the store.}
