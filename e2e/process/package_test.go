@@ -42,6 +42,7 @@ func checkInstalled(t *testing.T, prefix string) {
 	checkLibraries(t, prefix, fmt.Sprintf("127.0.0.1:%d", port))
 	p.interrupt(t)
 
+	checkHardened(t, *bin, "tikv-server", "pd-server", "tikv-ctl", "kubectl-tikv", "../lib/libtikv.so")
 	version, err := os.ReadFile("../../VERSION")
 	require.NoError(t, err)
 	for _, program := range []string{"tikv-server", "pd-server", "tikv-ctl", "kubectl-tikv"} {

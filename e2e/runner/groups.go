@@ -115,6 +115,7 @@ var basicGroups = []Group{{
 		process("import", "TestImport|TestSplitRegionOnTable").sharded(),
 		{Name: "sql_replay", Packages: "sql/recording", Args: bin},
 		{Name: "wire", Packages: "wire"},
+		process("hardening", "TestProgramsAreHardened"),
 	},
 }, {
 	Name: "sim", About: "the deterministic simulator", Minutes: 5, ColdMinutes: 4,
