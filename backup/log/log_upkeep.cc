@@ -31,10 +31,14 @@ absl::Status LogUpkeep::Pass() {
   RETURN_IF_ERROR(store_.CheckClaim());
   const bool may_increment = cluster_.clock().Now() >= next_increment_.load();
   ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(tenure_.folder));
-  RETURN_IF_ERROR(PublishCoverage(backups));
   const Manifest& latest = backups[kTxnPart];
+  const absl::Status chain = CheckChain(latest);
+  const bool lacks_backup = absl::IsDataLoss(chain);
+  RETURN_IF_ERROR(PublishCoverage(backups, lacks_backup));
   ASSIGN_OR_RETURN(const LogIndex index, store_.List());
-  if (may_increment && NeedsIncrement(index, latest)) {
+  if (may_increment && (lacks_backup || NeedsIncrement(index, latest))) {
+    if (lacks_backup)
+      progress_.Warn(fmt::format("the log needs a new full backup: {}", Message(chain)));
     next_increment_ = MonotonicTime::Max();
     increment_.Start([this, ts = latest.ts] {
       WriteIncrement(ts);
@@ -53,6 +57,15 @@ absl::Status LogUpkeep::Pass() {
   std::erase_if(left, [&](const PieceId& piece) { return piece.to_ts <= expired; });
   status.Update(store_.Compact(LogIndex(std::move(left))));
   return status;
+}
+
+absl::Status LogUpkeep::CheckChain(const Manifest& latest) {
+  if (latest.ts == 0) return DataLoss("there is no backup");
+  absl::Status status = repository_.catalog().CheckChainStands(latest);
+  if (!absl::IsDataLoss(status)) return status;
+  // A new chain may just have replaced it.
+  ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(tenure_.folder));
+  return backups[kTxnPart].Id() == latest.Id() ? status : absl::OkStatus();
 }
 
 // An increment reads every region, and has files for each.  A restore loads those on all stores at
@@ -86,8 +99,9 @@ bool LogUpkeep::IsInWayOfGc(const Manifest& latest, uint64_t now) const {
          (target > EarlierBy(latest.ts, kRunInterval) && target <= EarlierBy(now, kRunInterval));
 }
 
-absl::Status LogUpkeep::PublishCoverage(std::map<std::string, Manifest> latest) {
+absl::Status LogUpkeep::PublishCoverage(std::map<std::string, Manifest> latest, bool lacks_backup) {
   nlohmann::json coverage = nlohmann::json::object();
+  if (lacks_backup) coverage["broken"] = true;
   const Manifest& txn = latest[kTxnPart];
   const uint64_t raw_ts = std::max(latest[kRawPart].ts, txn.parts.contains(kRawPart) ? txn.ts : 0);
   if (raw_ts != 0) coverage["raw_keys"] = TimeText(raw_ts);
@@ -102,7 +116,7 @@ void LogUpkeep::WriteIncrement(uint64_t parent_ts) {
       fmt::format("after-{}", parent_ts), &cluster_, &repository_, options, &progress_);
   if (made.ok()) {
     if (const auto latest = repository_.catalog().Latest(tenure_.folder); latest.ok())
-      PublishCoverage(*latest).IgnoreError();
+      PublishCoverage(*latest, /*lacks_backup=*/false).IgnoreError();
     progress_.Note(fmt::format("backup {} is complete, as of {}", made->name, TimeText(made->ts)));
   } else if (!stopping_) {
     progress_.Warn(fmt::format("an increment has failed: {}", Message(made.status())));

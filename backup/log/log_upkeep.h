@@ -10,8 +10,8 @@
 namespace tikv::client {
 
 // Merges small pieces, has the stores write an increment when the log since the last backup is
-// long, and removes old pieces.  It works on threads of its own, so that the log never waits.
-// Failures are warnings.  Not thread-safe.
+// long or the chain is broken, and removes old pieces.  It works on threads of its own, so that the
+// log never waits. Failures are warnings.  Not thread-safe.
 class LogUpkeep {
  public:
   // All must outlive it.
@@ -30,9 +30,10 @@ class LogUpkeep {
 
  private:
   absl::Status Pass();
+  absl::Status CheckChain(const Manifest& latest);
   bool NeedsIncrement(const LogIndex& index, const Manifest& latest);
   bool IsInWayOfGc(const Manifest& latest, uint64_t now) const;
-  absl::Status PublishCoverage(std::map<std::string, Manifest> latest);
+  absl::Status PublishCoverage(std::map<std::string, Manifest> latest, bool lacks_backup);
   void WriteIncrement(uint64_t parent_ts);
 
   ClusterLink& cluster_;

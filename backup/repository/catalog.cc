@@ -176,7 +176,6 @@ const Manifest* Catalog::IncrementFrom(uint64_t ts, uint64_t generation) const {
   return nullptr;
 }
 
-// A standby takes increments only where the log does not lead.
 // A standby may need the increments after its position.  If it is promoted there, it abandons all
 // later backups, so none of them replaces an earlier one.
 bool Catalog::IsAheadOfStandby(uint64_t ts, WallTime now) const {
@@ -292,12 +291,16 @@ std::vector<const Manifest*> Catalog::Expired(
   const auto is_scarce = [&](const auto& part) {
     return part.first != kChangedPart && part.second.size > 0 && intact_parts[part.first] < wanted;
   };
-  uint64_t oldest_intact_txn = UINT64_MAX;  // A promotion from then on includes that chain.
+  // By part: a promotion from this time on leaves an intact backup of it.
+  std::map<std::string, uint64_t> safe_from = {{kTxnPart, UINT64_MAX}, {kRawPart, UINT64_MAX}};
+  const auto is_at_risk = [&](const auto& part) {
+    return safe_from.contains(part.first) && IsAheadOfStandby(safe_from.at(part.first), now);
+  };
   for (const Manifest* backup : newest_first) {
     const auto base = bases.find(backup->name);
     if (base == bases.end()) continue;
     const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce) ||
-                        (backup->Kind() == kTxnPart && IsAheadOfStandby(oldest_intact_txn, now));
+                        std::ranges::any_of(backup->parts, is_at_risk);
     if (!(needed || is_recent(*backup)) || !kept.insert(base->second->name).second) continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
     if (!needed || (!base->second->requested && retention.keep_last > 0)) continue;
@@ -305,9 +308,13 @@ std::vector<const Manifest*> Catalog::Expired(
     if (!std::ranges::all_of(chain, [&](const Manifest* link) { return is_intact(*link); }))
       continue;
     ++intact;
-    if (backup->Kind() == kTxnPart)
-      oldest_intact_txn = std::max(base->second->ts, base->second->last_deletion_ts);
-    for (const auto& [name, part] : base->second->parts) ++intact_parts[name];
+    const Manifest& full = *base->second;
+    for (const auto& [name, part] : full.parts) {
+      ++intact_parts[name];
+      // No promotion abandons a backup of raw data alone.
+      safe_from[name] = std::min(
+          safe_from[name], full.Kind() == kRawPart ? 0 : std::max(full.ts, full.last_deletion_ts));
+    }
   }
   std::vector<const Manifest*> expired;
   if (intact == 0) return expired;

@@ -46,6 +46,7 @@ struct StandbyPin {
   uint64_t ts = 0;       // All commits after this,
   bool loading = false;  // and the backups up to it too.
   int64_t written_ms = 0;
+  uint64_t standby_id = 0;  // The name of its file.
 };
 
 // A full backup and its increments stay if either rule says so.

@@ -19,7 +19,8 @@ absl::StatusOr<std::vector<Catalog>> LoadCatalogs(Repository* repository,
       if (!succession.ok() || !succession->LastTenureOf(LeadingNumber(cluster_id), id)) continue;
     }
     ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(id));
-    if (catalog.complete.size() + catalog.unfinished.size() + catalog.damaged.size() > 0)
+    if (!catalog.complete.empty() || !catalog.unfinished.empty() || !catalog.damaged.empty() ||
+        !catalog.abandoned.empty())
       catalogs.push_back(std::move(catalog));
   }
   return catalogs;

@@ -3,6 +3,7 @@
 #include <absl/strings/numbers.h>
 
 #include "backup/repository/write_once.h"
+#include "lib/base/bytes.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
 
@@ -183,6 +184,18 @@ absl::Status CatalogStore::Unmark(const Manifest& backup) {
   return store_.Remove(MarkPath(backup));
 }
 
+absl::Status CatalogStore::CheckChainStands(const Manifest& last) {
+  const BackupId base = last.incremental() ? last.base : last.Id();
+  ASSIGN_OR_RETURN(const std::vector<BackupId> marked, Marked(last.cluster_id));
+  for (const BackupId& id : marked) {
+    if (id == base || (base.ts < id.ts && id.ts <= last.ts))
+      return DataLoss("backup {} is damaged", id.name);
+  }
+  // Release 0.1.0 has not named the full backup.
+  return last.incremental() && !base.name.empty() ? Read(last.cluster_id, base).status()
+                                                  : absl::OkStatus();
+}
+
 absl::Status CatalogStore::Close(const Manifest& backup) {
   return store_.Put(ClosedPath(backup), "");
 }
@@ -269,7 +282,8 @@ absl::StatusOr<std::vector<StandbyPin>> CatalogStore::Pins(uint64_t cluster_id) 
   for (const objstore::Entry& entry : entries) {
     const auto pin = ReadRecord<StandbyPin>(&store_, PinsPath(cluster_id) + "/" + entry.name);
     if (absl::IsUnavailable(pin.status())) return pin.status();
-    if (const auto found = pin.value_or(std::nullopt)) pins.push_back(*found);
+    if (const auto found = pin.value_or(std::nullopt))
+      pins.emplace_back(*found).standby_id = LeadingNumber(entry.name);
   }
   return pins;
 }

@@ -187,6 +187,16 @@ TEST_F(CatalogTest, AChainStaysWhileAStandbyNeedsIt) {
   EXPECT_EQ(Expired({}), "a2 a1 a ");
 }
 
+TEST_F(CatalogTest, RawKeysThatAPromotionMayAbandonReplaceNone) {
+  Add("raw", 5, "", kRawPart);
+  Add("both", 55);
+  catalog_.complete["both"].parts[kRawPart].size = 1;
+  catalog_.pins = {{.ts = Second(54)}};
+  EXPECT_THAT(Expired({}), testing::Not(testing::HasSubstr("raw")));
+  catalog_.pins = {{.ts = Second(56)}};
+  EXPECT_EQ(Expired({}), "b1 b a2 a1 a raw ");
+}
+
 TEST_F(CatalogTest, AChainThatAPromotionMayAbandonReplacesNone) {
   Add("c", 55);
   catalog_.log = LogIndex({{Second(10), Second(58)}});

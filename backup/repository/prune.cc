@@ -30,6 +30,21 @@ absl::StatusOr<bool> CloseAll(Repository* repository, const std::vector<const Ma
   return closed->size() > before;
 }
 
+void ExplainPins(Catalog catalog, const Retention& retention, WallTime now,
+                 absl::FunctionRef<bool(const Manifest&)> is_intact, Progress* progress) {
+  const std::vector<StandbyPin> pins = std::exchange(catalog.pins, {});
+  if (pins.empty()) return;
+  const size_t without_pins = catalog.Expired(retention, now, is_intact).size();
+  for (const StandbyPin& pin : pins) {
+    catalog.pins = {pin};
+    if (catalog.Expired(retention, now, is_intact).size() == without_pins) continue;
+    progress->Note(fmt::format(
+        "older backups stay for the standby {0}, which has reached {1}; if it is gone for good, "
+        "run `tikv-ctl backup prune` with --forget-standby {0}",
+        pin.standby_id, TimeText(pin.ts)));
+  }
+}
+
 // A copy may be restored while the original lives on, and must not prune the original's backups.
 absl::Status PrunePredecessor(uint64_t cluster_id, Repository* repository,
                               const Retention& retention, WallTime now, Progress* progress) {
@@ -63,6 +78,7 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
     if (!has_closed_more) break;
     ASSIGN_OR_RETURN(*catalog, repository->catalog().Load(catalog->cluster_id));
   }
+  ExplainPins(*catalog, retention, now, is_intact, progress);
   // Another run may have removed some before they were closed, which has brought their folders
   // back.
   for (const Manifest* backup : expired) closed.erase({backup->ts, backup->name});
@@ -83,6 +99,19 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
     RETURN_IF_ERROR(LogStore(repository, catalog->cluster_id, catalog->succession.generation())
                         .RemoveUntil(catalog->log, latest->ts));
   return names;
+}
+
+absl::Status ForgetStandby(Repository* repository, std::vector<Catalog>* catalogs,
+                           const std::string& standby_id, bool dry_run) {
+  for (Catalog& catalog : *catalogs) {
+    const auto pin = std::ranges::find(
+        catalog.pins, standby_id, [](const StandbyPin& p) { return std::to_string(p.standby_id); });
+    if (pin == catalog.pins.end()) continue;
+    if (!dry_run) RETURN_IF_ERROR(repository->catalog().Unpin(catalog.cluster_id, pin->standby_id));
+    catalog.pins.erase(pin);
+    return absl::OkStatus();
+  }
+  return NotFound("{} has no position of a standby {}", repository->Url(), standby_id);
 }
 
 absl::Status PruneLog(Repository* repository, uint64_t cluster_id) {

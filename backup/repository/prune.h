@@ -16,6 +16,10 @@ absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* re
                                           const std::optional<Retention>& retention, WallTime now,
                                           Progress* progress);
 
+// Removes the standby's pin, also from its catalog.  A standby that is alive soon writes it again.
+absl::Status ForgetStandby(Repository* repository, std::vector<Catalog>* catalogs,
+                           const std::string& standby_id, bool dry_run);
+
 // Removes the cluster's log if no backup is left that it could continue.
 absl::Status PruneLog(Repository* repository, uint64_t cluster_id);
 

@@ -182,11 +182,7 @@ class BackupRun {
   // Checks the files of both ends of the chain and of one backup between them, so that the cost
   // does not grow with the chain.  Returns whose turn is next.
   absl::StatusOr<BackupId> CheckAncestors(const Manifest& parent, const BackupId& base) {
-    ASSIGN_OR_RETURN(const std::vector<BackupId> marked, catalog_.Marked(tenure_.folder));
-    for (const BackupId& id : marked) {
-      if (id == base || (base.ts < id.ts && id.ts <= parent.ts))
-        return OutOfRange("backup {} is damaged", id.name);
-    }
+    RETURN_IF_ERROR(AsEndOfChain(catalog_.CheckChainStands(parent)));
     RETURN_IF_ERROR(CheckAncestor(parent));
     if (!parent.incremental() || base.name.empty()) return BackupId();
     RETURN_IF_ERROR(ReadAncestor(base).status());

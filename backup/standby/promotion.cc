@@ -34,8 +34,10 @@ class Promoter {
     if (!state().sealed()) {
       ASSIGN_OR_RETURN(const Promotion promotion,
                        options_.mode == PromotionMode::kDetach ? Detach() : Win());
+      const absl::Status opened = Open(promotion);
+      if (absl::IsAborted(opened)) return opened;  // The other run may have cancelled it.
       RETURN_IF_ERROR(
-          Annotate(Open(promotion), "the promotion is decided but unfinished, so run this again"));
+          Annotate(opened, "the promotion is decided but unfinished, so run this again"));
     }
     RETURN_IF_ERROR(run_.claim().Finish());
     RETURN_IF_ERROR(CheckIsSuccessor());
@@ -44,6 +46,8 @@ class Promoter {
 
   absl::Status Cancel() {
     RETURN_IF_ERROR(CheckIsStandby());
+    if (state().finished())
+      return FailedPrecondition("the promotion has finished, and cannot be undone");
     if (state().sealed()) return TooLateToCancel();
     if (!state().follows()) return absl::OkStatus();
     if (state().phase == RestorePhase::kFollowing) return CancelBeforeItBegins();
@@ -394,6 +398,7 @@ class Promoter {
                                  TimeText(promotion.ts)));
     ASSIGN_OR_RETURN(const bool reaches_bucket,
                      LoadUnloggedData(&cluster_, &repository_, &run_, promotion, &progress_));
+    if (!detached) WarnIfNoBackupIsLeft();
     progress_.Warn(standby().pending_deletions);
     WarnOfInexact(state().inexact, &progress_);
     if (!detached && !promotion.clean()) RETURN_IF_ERROR(RecordInexactRanges(promotion.ts + 1));
@@ -408,9 +413,18 @@ class Promoter {
     if (detached) standby().attempt.clear();
     state().warnings = progress_.Warnings();
     state().ts = promotion.ts;
-    RETURN_IF_ERROR(run_.claim().Finish(promotion.epoch));
+    // First, since a repeated run does not come here after the next step.
     if (reaches_bucket) catalog_.Unpin(state().source, cluster_.id()).IgnoreError();
-    return absl::OkStatus();
+    return run_.claim().Finish(promotion.epoch);
+  }
+
+  // Pruning does not know of a standby that 0.2.0 has run, or that cannot write to the bucket.
+  void WarnIfNoBackupIsLeft() {
+    auto latest = catalog_.Latest(state().source);
+    if (latest.ok() && !latest->contains(kTxnPart))
+      progress_.Warn(
+          "the bucket has no backup from before the promotion, so nothing can be restored until "
+          "`backup follow` or `backup create` has made one of this cluster");
   }
 
   // A restore may find other remains of a range that was being deleted than this cluster has.  A

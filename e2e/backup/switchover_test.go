@@ -179,7 +179,7 @@ func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
 	p.catchUp()
 	contains(t, p.standby.pairs(), "a 2")
 	p.switchOver()
-	p.primary.refuses("is decided", "standby", "switchover", url, "--cancel")
+	p.primary.refuses("has finished", "standby", "switchover", url, "--cancel")
 }
 
 func TestACancelledDetachLetsTheFollowerGoOn(t *testing.T) {

@@ -203,6 +203,9 @@ absl::StatusOr<std::string> RunBackupPrune(const Common& common, const BackupCom
   if (!IsOneLineage(&catalogs)) RETURN_IF_ERROR(work.OneCatalog(command).status());
   if (!catalogs.empty())
     RETURN_IF_ERROR(work.repository->CheckKey(*catalogs.back().ByTime().back()));
+  if (!command.forget_standby.empty())
+    RETURN_IF_ERROR(
+        ForgetStandby(&*work.repository, &catalogs, command.forget_standby, command.dry_run));
   std::vector<std::string> removed;
   size_t kept = 0;
   for (Catalog& catalog : catalogs) {

@@ -39,6 +39,7 @@ struct BackupCommand {
   std::string keep_for;
   bool dry_run = false;
 
+  std::string forget_standby;    // prune
   bool with_increments = false;  // delete
 
   // follow

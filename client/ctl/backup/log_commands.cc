@@ -81,12 +81,17 @@ absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCo
     return time.empty() ? "no backup is known to have them" : "the backups have them as of " + time;
   };
   return fmt::format(
-      "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nIt has no etcd keys: {}.\n",
+      "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nIt has no etcd keys: "
+      "{}.\n{}",
       PositionText(log),
       MemberOf(log, "lacks_raw_keys") == true || MemberOf(log, "backed_up").contains("raw_keys")
           ? "It has no raw keys: " + backed_up("raw_keys")
           : "Raw keys, if there are any, are in neither the log nor a backup",
-      backed_up("etcd_keys"));
+      backed_up("etcd_keys"),
+      MemberOf(MemberOf(log, "backed_up"), "broken") == true
+          ? "The log may not restore: the backups before it are missing or damaged. `backup "
+            "follow` is making a full backup.\n"
+          : "");
 }
 
 absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupCommand& command) {

@@ -304,6 +304,10 @@ void AddBackup(CLI::App& app, Common* common, absl::Status* result) {
   prune.AddRetry("5s");
   prune.AddRetention();
   prune.app->add_flag("--dry-run", prune.c->dry_run, "Only show what would be removed");
+  prune.app
+      ->add_option("--forget-standby", prune.c->forget_standby,
+                   "Keep nothing for the standby with this cluster id, which is gone")
+      ->type_name("ID");
   prune.AddClusterId();
   prune.AddKey();
 
