@@ -41,9 +41,11 @@ func TestComposePage(t *testing.T) {
 	}
 	shows := func(script, text string, count int) {
 		await(t, fmt.Sprintf("%d times %q", count, text), func() error {
-			if out, err := command(script).Output(); strings.Count(string(out), text) != count {
+			out, err := command(script).Output()
+			if strings.Count(string(out), text) != count {
 				return fmt.Errorf("%s: %v: %s", script, err, out)
 			}
+			t.Logf("%s\n%.2000s", script, out)
 			return nil
 		})
 	}

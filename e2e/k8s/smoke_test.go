@@ -72,7 +72,7 @@ func (k *kubernetes) sh(text string) string {
 		k.Fatalf("%v of\n%s\n%s", err, text, out)
 	}
 	first, _, _ := strings.Cut(text, "\n")
-	k.Logf("%6.1f s  %s", time.Since(begin).Seconds(), first)
+	k.Logf("%6.1f s  %s\n%.2000s", time.Since(begin).Seconds(), first, out)
 	return string(out)
 }
 
