@@ -32,8 +32,9 @@ absl::Status LogUpkeep::Pass() {
   const bool may_increment = cluster_.clock().Now() >= next_increment_.load();
   ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(tenure_.folder));
   const Manifest& latest = backups[kTxnPart];
-  const absl::Status chain = CheckChain(latest);
+  const absl::Status chain = chain_.Run(latest);
   const bool lacks_backup = absl::IsDataLoss(chain);
+  if (!lacks_backup) RETURN_IF_ERROR(chain);
   RETURN_IF_ERROR(PublishCoverage(backups, lacks_backup));
   ASSIGN_OR_RETURN(const LogIndex index, store_.List());
   if (may_increment && (lacks_backup || NeedsIncrement(index, latest))) {
@@ -46,7 +47,8 @@ absl::Status LogUpkeep::Pass() {
     });
   }
   // The last piece always stays, since it says where to go on.
-  uint64_t expired = std::min(latest.ts, EarlierBy(index.End() - 1, options_.keep_log));
+  uint64_t expired =
+      std::min({latest.ts, chain_.intact_ts(), EarlierBy(index.End() - 1, options_.keep_log)});
   ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, repository_.catalog().Pins(tenure_.folder));
   for (const StandbyPin& pin : pins) {
     if (pin.IsLive(cluster_.clock().Wall())) expired = std::min(expired, pin.ts - 1);
@@ -57,15 +59,6 @@ absl::Status LogUpkeep::Pass() {
   std::erase_if(left, [&](const PieceId& piece) { return piece.to_ts <= expired; });
   status.Update(store_.Compact(LogIndex(std::move(left))));
   return status;
-}
-
-absl::Status LogUpkeep::CheckChain(const Manifest& latest) {
-  if (latest.ts == 0) return DataLoss("there is no backup");
-  absl::Status status = repository_.catalog().CheckChainStands(latest);
-  if (!absl::IsDataLoss(status)) return status;
-  // A new chain may just have replaced it.
-  ASSIGN_OR_RETURN(auto backups, repository_.catalog().Latest(tenure_.folder));
-  return backups[kTxnPart].Id() == latest.Id() ? status : absl::OkStatus();
 }
 
 // An increment reads every region, and has files for each.  A restore loads those on all stores at
@@ -103,7 +96,12 @@ absl::Status LogUpkeep::PublishCoverage(std::map<std::string, Manifest> latest, 
   nlohmann::json coverage = nlohmann::json::object();
   if (lacks_backup) coverage["broken"] = true;
   const Manifest& txn = latest[kTxnPart];
-  const uint64_t raw_ts = std::max(latest[kRawPart].ts, txn.parts.contains(kRawPart) ? txn.ts : 0);
+  ASSIGN_OR_RETURN(const auto marked, repository_.catalog().Marked(tenure_.folder));
+  uint64_t raw_ts = 0;
+  for (const auto& [kind, backup] : latest) {
+    if (backup.parts.contains(kRawPart) && std::ranges::count(marked, backup.Id()) == 0)
+      raw_ts = std::max(raw_ts, backup.ts);
+  }
   if (raw_ts != 0) coverage["raw_keys"] = TimeText(raw_ts);
   if (txn.has_etcd_keys) coverage["etcd_keys"] = TimeText(txn.ts);
   return cluster_.items().Write(protocol::kLogCoverageItem, JsonText(coverage));

@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "backup/cluster/history.h"
+#include "backup/log/chain_check.h"
 #include "backup/log/follow.h"
 #include "backup/repository/log_store.h"
 
@@ -30,7 +31,6 @@ class LogUpkeep {
 
  private:
   absl::Status Pass();
-  absl::Status CheckChain(const Manifest& latest);
   bool NeedsIncrement(const LogIndex& index, const Manifest& latest);
   bool IsInWayOfGc(const Manifest& latest, uint64_t now) const;
   absl::Status PublishCoverage(std::map<std::string, Manifest> latest, bool lacks_backup);
@@ -45,6 +45,8 @@ class LogUpkeep {
   uint64_t pieces_until_pass_ = 0;
   std::atomic<uint64_t> gc_target_ = 0;
   std::atomic<bool> stopping_ = false;
+  ChainCheck chain_{&repository_, &cluster_.clock(),
+                    std::min<Duration>(options_.keep_log / 4, std::chrono::hours(1)), &stopping_};
   std::atomic<MonotonicTime> next_increment_{};  // At the earliest; never while one runs.
   Duration retry_pause_{};                       // Only the increment's thread uses it.
   BackgroundJob increment_{&cluster_.threads(), "increment"};

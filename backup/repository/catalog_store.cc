@@ -143,8 +143,10 @@ absl::StatusOr<std::vector<BackupId>> CatalogStore::Announced(uint64_t cluster_i
 absl::StatusOr<std::map<std::string, Manifest>> CatalogStore::Latest(uint64_t cluster_id) {
   std::map<std::string, Manifest> latest;
   ASSIGN_OR_RETURN(const Succession succession, ReadSuccession(cluster_id));
-  for (const char* kind : {kTxnPart, kRawPart}) {
+  bool has_announced_txn = false;
+  for (const std::string kind : {kTxnPart, kRawPart}) {
     ASSIGN_OR_RETURN(const std::vector<BackupId> ids, Announced(cluster_id, kind));
+    has_announced_txn |= kind == kTxnPart && !ids.empty();
     for (const BackupId& id : ids) {
       absl::StatusOr<Manifest> backup = Read(cluster_id, id);
       if (backup.ok() ? !succession.Includes(*backup) : absl::IsDataLoss(backup.status())) continue;
@@ -152,7 +154,7 @@ absl::StatusOr<std::map<std::string, Manifest>> CatalogStore::Latest(uint64_t cl
       break;
     }
   }
-  if (!latest.empty()) return latest;
+  if (has_announced_txn ? latest.contains(kTxnPart) : !latest.empty()) return latest;
   ASSIGN_OR_RETURN(const Catalog catalog, Load(cluster_id));
   for (const Manifest* backup : catalog.ByTime()) latest[backup->Kind()] = *backup;
   return latest;
@@ -185,11 +187,14 @@ absl::Status CatalogStore::Unmark(const Manifest& backup) {
 }
 
 absl::Status CatalogStore::CheckChainStands(const Manifest& last) {
-  const BackupId base = last.incremental() ? last.base : last.Id();
+  if (last.ts == 0) return DataLoss("there is no backup");
+  const BackupId base = last.BaseId();
   ASSIGN_OR_RETURN(const std::vector<BackupId> marked, Marked(last.cluster_id));
   for (const BackupId& id : marked) {
-    if (id == base || (base.ts < id.ts && id.ts <= last.ts))
-      return DataLoss("backup {} is damaged", id.name);
+    if (id != base && (id.ts <= base.ts || id.ts > last.ts)) continue;
+    const absl::StatusOr<Manifest> backup = Read(last.cluster_id, id);
+    if (!backup.ok() && !absl::IsDataLoss(backup.status())) return backup.status();
+    if (!backup.ok() || backup->BaseId() == base) return DataLoss("backup {} is damaged", id.name);
   }
   // Release 0.1.0 has not named the full backup.
   return last.incremental() && !base.name.empty() ? Read(last.cluster_id, base).status()

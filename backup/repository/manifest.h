@@ -53,6 +53,7 @@ struct Manifest {
   std::string Folder() const { return std::to_string(cluster_id) + "/" + name; }
   BackupId Id() const { return {name, ts}; }
   BackupId ParentId() const { return {parent, parent_ts}; }
+  BackupId BaseId() const { return incremental() ? base : Id(); }
   // kTxnPart if it has that part, or else kRawPart.
   std::string Kind() const { return parts.contains(kTxnPart) ? kTxnPart : kRawPart; }
   uint64_t Primary() const { return primary != 0 ? primary : cluster_id; }

@@ -20,8 +20,6 @@ std::string TimeName(uint64_t ts) {
   return name;
 }
 
-BackupId BaseOf(const Manifest& backup) { return backup.incremental() ? backup.base : backup.Id(); }
-
 // Files that are damaged or archived end a chain.  Other errors may pass.
 absl::Status AsEndOfChain(const absl::Status& status) {
   const bool lasting = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
@@ -162,7 +160,7 @@ class BackupRun {
     increment.requested = true;
     increment.parent = parent.name;
     increment.parent_ts = parent.ts;
-    increment.base = BaseOf(parent);
+    increment.base = parent.BaseId();
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
     ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
@@ -239,7 +237,7 @@ class BackupRun {
   absl::Status GiveWayToNewChain(const Manifest& increment, const Manifest& parent) {
     ASSIGN_OR_RETURN(const bool closed, catalog_.IsClosed(parent));
     ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
-    if (!closed && BaseOf(backups[kTxnPart]) == increment.base) return absl::OkStatus();
+    if (!closed && backups[kTxnPart].BaseId() == increment.base) return absl::OkStatus();
     RETURN_IF_ERROR(repository_.CheckClaim(increment));
     RETURN_IF_ERROR(repository_.Remove(increment));
     return OutOfRange("another run has begun a new chain");
@@ -285,7 +283,7 @@ class BackupRun {
     const BackupId previous = latest[backup.Kind()].Id();
     const bool leads =
         backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain &&
-                                     backup.ts > BaseOf(latest[backup.Kind()]).ts);
+                                     backup.ts > latest[backup.Kind()].BaseId().ts);
     RETURN_IF_ERROR(repository_.CheckClaim(backup));
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));

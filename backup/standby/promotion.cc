@@ -421,9 +421,10 @@ class Promoter {
   // Pruning does not know of a standby that 0.2.0 has run, or that cannot write to the bucket.
   void WarnIfNoBackupIsLeft() {
     auto latest = catalog_.Latest(state().source);
-    if (latest.ok() && !latest->contains(kTxnPart))
+    if (latest.ok() && absl::IsDataLoss(catalog_.CheckChainStands((*latest)[kTxnPart])))
       progress_.Warn(
-          "the bucket has no backup from before the promotion, so nothing can be restored until "
+          "the bucket has no intact backup from before the promotion, so nothing can be restored "
+          "until "
           "`backup follow` or `backup create` has made one of this cluster");
   }
 

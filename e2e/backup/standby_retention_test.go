@@ -3,6 +3,7 @@ package backup
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,7 +37,7 @@ func TestPruningLeavesAFailoverItsBackup(t *testing.T) {
 	t.Parallel()
 	url, primary, standby, pin := stalledPair(t)
 	contains(t, primary.allOutput("backup", "create", url, "--name=late", "--keep-last=1"), "--forget-standby "+filepath.Base(pin))
-	require.NotContains(t, standby.allOutput("standby", "promote", url, "--accept-loss"), "no backup from before")
+	require.NotContains(t, standby.allOutput("standby", "promote", url, "--accept-loss"), "no intact backup from before")
 	restored := single(t, allow(url))
 	restored.ctl("restore", url)
 	require.Equal(t, "1", strings.TrimSpace(restored.ctl("txn", "get", "a")))
@@ -52,23 +53,69 @@ func TestPruningCanForgetAStandby(t *testing.T) {
 	contains(t, primary.ctl(prune...), "Backups kept: 1.")
 	primary.refuses("has no position of a standby", prune...)
 
-	contains(t, standby.allOutput("standby", "promote", url, "--accept-loss"), "no backup from before the promotion")
+	contains(t, standby.allOutput("standby", "promote", url, "--accept-loss"), "no intact backup from before the promotion")
 	contains(t, standby.ctl("backup", "list", url), "superseded by a promotion")
 }
 
-func TestTheLogsWriterReplacesAFullBackupThatIsGone(t *testing.T) {
+func TestTheLogsWriterReplacesABrokenChain(t *testing.T) {
+	t.Parallel()
+	for name, lost := range map[string]string{"Full": "full", "Increment": "middle", "File": "full/txn/*/*.sst"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := t.TempDir()
+			primary := single(t, allow(url)+quickFeed)
+			for _, backup := range []string{"full", "early", "middle", "late", "last"} {
+				primary.ctl("txn", "put", backup, "1")
+				primary.ctl("backup", "create", url, "--name", backup, "--incremental")
+			}
+			writer := primary.followInto(url, "--keep-log=2s")
+			paths, _ := filepath.Glob(url + "/*/" + lost)
+			must(t, os.RemoveAll(paths[0]))
+			primary.awaitWhile(writer, "a new chain", func() bool {
+				return slices.ContainsFunc(primary.list(url), func(b summary) bool { return b.Type == "full" && b.Name != "full" && b.State == "complete" }) &&
+					!strings.Contains(primary.ctl("backup", "status"), "may not restore")
+			})
+			contains(t, writer.kill(), "the log needs a new full backup")
+			restored := single(t, allow(url))
+			restored.ctl("restore", url)
+			require.Equal(t, primary.pairs(), restored.pairs())
+		})
+	}
+}
+
+func TestADamagedRawBackupCoversNothingAndEndsNoChain(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
 	primary := single(t, allow(url)+quickFeed)
 	primary.ctl("txn", "put", "a", "1")
-	primary.ctl("backup", "create", url, "--name=full", "--incremental")
-	writer := primary.followInto(url)
-	primary.awaitLog(writer)
-	folders, _ := filepath.Glob(url + "/*/full")
-	require.Len(t, folders, 1)
-	must(t, os.RemoveAll(folders[0]))
-	primary.awaitWhile(writer, "a new chain", func() bool {
-		return primary.command("backup", "verify", url).Run() == nil && !strings.Contains(primary.ctl("backup", "status"), "may not restore")
+	primary.ctl("raw", "put", "r", "1")
+	primary.ctl("backup", "create", url, "--only=txn", "--incremental")
+	primary.ctl("backup", "create", url, "--only=raw", "--name=raw")
+	files, _ := filepath.Glob(url + "/*/raw/raw/*/*.sst")
+	must(t, os.Remove(files[0]))
+	primary.refuses("is missing", "backup", "verify", url, "--name=raw")
+	writer := primary.followInto(url, "--only=txn")
+	primary.awaitWhile(writer, "the status", func() bool {
+		return strings.Contains(primary.ctl("backup", "status"), "etcd keys: the backups have them")
 	})
-	contains(t, writer.kill(), "the log needs a new full backup")
+	contains(t, primary.ctl("backup", "status"), "raw keys: no backup is known to have them")
+	require.NotContains(t, writer.kill(), "full backup")
+}
+
+func TestAPromotionFindsTheChainBehindSupersededBackups(t *testing.T) {
+	t.Parallel()
+	for _, damaged := range []bool{false, true} {
+		url, primary, standby, _ := stalledPair(t)
+		primary.ctl("raw", "put", "r", "1")
+		for _, only := range []string{"raw", "txn", "txn"} {
+			primary.ctl("backup", "create", url, "--only", only)
+		}
+		if damaged {
+			files, _ := filepath.Glob(url + "/*/log-start-0/txn/*/*.sst")
+			must(t, os.Remove(files[0]))
+			primary.refuses("is missing", "backup", "verify", url, "--name=log-start-0")
+		}
+		said := standby.allOutput("standby", "promote", url, "--accept-loss")
+		require.Equal(t, damaged, strings.Contains(said, "no intact backup from before"), said)
+	}
 }

@@ -235,6 +235,9 @@ absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCo
     if (!command.dry_run) RETURN_IF_ERROR(work.repository->Remove(*backup));
     removed.push_back(backup->name);
   }
+  if (kept == 0 && catalog.log.End() != 0 &&
+      catalog.damaged.size() == catalog.damaged.count(command.name))
+    work.progress.Note("the backup log goes too, since no backup is left that it could continue");
   if (!command.dry_run && kept == 0)
     RETURN_IF_ERROR(PruneLog(&*work.repository, catalog.cluster_id));
   return RemovalText(removed, kept, command.dry_run, common.json());

@@ -90,7 +90,7 @@ absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCo
       backed_up("etcd_keys"),
       MemberOf(MemberOf(log, "backed_up"), "broken") == true
           ? "The log may not restore: the backups before it are missing or damaged. `backup "
-            "follow` is making a full backup.\n"
+            "follow` repairs that with a full backup.\n"
           : "");
 }
 
