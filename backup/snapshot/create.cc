@@ -296,8 +296,13 @@ class BackupRun {
   }
 
   void HoldForNextIncrement(const Manifest& backup) {
-    const absl::Status held =
-        cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
+    absl::Status held = cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
+    // Another run may just have begun a new chain at an earlier time, whose hold this has replaced.
+    if (const auto latest = catalog_.Latest(tenure_.folder);
+        latest.ok() && latest->contains(kTxnPart)) {
+      const uint64_t ts = latest->at(kTxnPart).ts;
+      if (ts < backup.ts) held = cluster_.HoldGc(ChainHolder(repository_), ts, options_.hold_gc);
+    }
     if (!held.ok())
       progress_.Warn(fmt::format("cannot hold GC for the next increment: {}", Message(held)));
   }
