@@ -67,7 +67,9 @@ func TestTurningOnTLS(t *testing.T) {
 	t.Log("a member without a quorum still listens, but is not ready")
 	k.sh(edit(`{"paused": true}`))
 	k.awaitObserved()
+	k.sh("kubectl cordon node-{1,2,3}") // The pods come back, but cannot start.
 	k.sh("kubectl delete pods basic-pd-1 basic-pd-2; kubectl wait pod/basic-pd-0 --for=condition=Ready=false --timeout=2m")
+	k.sh("kubectl uncordon node-{1,2,3}")
 	k.sh(edit(`{"paused": false}`))
 	k.awaitObserved()
 	k.stores(3)
