@@ -89,6 +89,8 @@ class BackupRun {
     // The cause may be that the cluster has become a standby meanwhile.
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     // Or that another run has begun a new chain, which this one can continue.
+    if (latest_.contains(kTxnPart) && full.Kind() == kTxnPart)
+      RETURN_IF_ERROR(AnnounceNewestChain());
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     if (latest_.contains(kTxnPart) && latest[kTxnPart].Id() != latest_.at(kTxnPart).Id() &&
         !std::exchange(has_started_over_, true))
@@ -97,6 +99,22 @@ class BackupRun {
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
     return Write(substitute, nullptr);
+  }
+
+  // A run that stalled before its announcement, and then failed, has hidden the backups since.
+  absl::Status AnnounceNewestChain() {
+    ASSIGN_OR_RETURN(const Catalog all, catalog_.Load(tenure_.folder));
+    const Manifest* newest = nullptr;
+    for (const Manifest* backup : all.ByTime()) {
+      if (backup->Kind() == kTxnPart &&
+          (newest == nullptr || backup->BaseId().ts >= newest->BaseId().ts))
+        newest = backup;
+    }
+    const Manifest& known = latest_.at(kTxnPart);
+    if (newest == nullptr || newest->ts <= known.ts ||
+        std::ranges::count(all.announced, newest->Id()) > 0)
+      return absl::OkStatus();
+    return catalog_.Announce(*newest, known.Id());
   }
 
   absl::Status PrepareToFollow() {
