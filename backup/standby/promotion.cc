@@ -424,8 +424,7 @@ class Promoter {
     if (latest.ok() && absl::IsDataLoss(catalog_.CheckChainStands((*latest)[kTxnPart])))
       progress_.Warn(
           "the bucket has no intact backup from before the promotion, so nothing can be restored "
-          "until "
-          "`backup follow` or `backup create` has made one of this cluster");
+          "until `backup follow` or `backup create` has made one of this cluster");
   }
 
   // A restore may find other remains of a range that was being deleted than this cluster has.  A

@@ -1,7 +1,5 @@
 #include "e2e/sim/world/backup/applications.h"
 
-#include <ranges>
-
 #include "backup/cluster/restore_claim.h"
 #include "client/txn/async_snapshot.h"
 #include "client/txn/async_txn.h"
@@ -28,8 +26,10 @@ const char* ScratchFolder(Random* random) {
 }
 
 bool HasFailedOverSince(const client::Succession& all, uint64_t generation) {
-  return !std::ranges::all_of(all.promotions | std::views::drop(generation),
-                              &client::Promotion::clean);
+  for (; generation < all.promotions.size(); ++generation) {
+    if (!all.promotions[generation].clean()) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -159,8 +159,10 @@ absl::Status Applications::PutRaw(Program& program) {
 }
 
 std::vector<std::string> Applications::RawKeys() const {
-  const auto keys = std::views::keys(raw_keys_);
-  return {keys.begin(), keys.end()};
+  std::vector<std::string> keys;
+  keys.reserve(raw_keys_.size());
+  for (const auto& [key, generation] : raw_keys_) keys.push_back(key);
+  return keys;
 }
 
 void Applications::OnBackup(const client::Manifest& backup,
