@@ -63,6 +63,8 @@ struct Catalog {
   std::vector<const Manifest*> ByTime() const;
   // Of the backups up to `ts` that have this part.
   const Manifest* LatestWith(const std::string& part, uint64_t ts) const;
+  // Null if it has none, or that is missing.
+  const Manifest* ParentOf(const Manifest& backup) const;
   // DataLoss if an ancestor is missing.
   absl::StatusOr<Chain> ChainOf(const Manifest& last) const;
   // By name, by time, or else the latest.  Never an older state than was asked for.
@@ -109,7 +111,6 @@ struct Catalog {
   absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,
                                               const std::string& only) const;
   bool IsAheadOfStandby(uint64_t ts, WallTime now) const;
-  const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
   std::map<std::string, const Manifest*> Bases(bool with_marked) const;
   absl::Status CheckNotDamaged(const std::string& name) const;

@@ -15,6 +15,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(StandbyPin, ts, loading, written_ms)
 
 namespace {
 
+constexpr size_t kReaders = 16;
+
 // No backup's name begins with a dot.
 std::string LatestPath(uint64_t cluster_id, const std::string& kind) {
   return fmt::format("{}/.latest-{}.json", cluster_id, kind);
@@ -55,7 +57,6 @@ absl::StatusOr<std::vector<uint64_t>> CatalogStore::Clusters() {
 }
 
 absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
-  constexpr size_t kReaders = 16;
   Catalog catalog{.cluster_id = cluster_id};
   // First, so that the backup at which the log begins is there too.
   ASSIGN_OR_RETURN(const std::vector<PieceId> pieces, ListLog(cluster_id, 0));
@@ -80,6 +81,7 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
     catalog.damaged.merge(one.damaged);
     return absl::OkStatus();
   }));
+  RETURN_IF_ERROR(MarkLateManifests(&catalog));
   ASSIGN_OR_RETURN(catalog.pins, Pins(cluster_id));
   // Last, so that it knows the generations of all files.
   ASSIGN_OR_RETURN(catalog.succession, ReadSuccession(cluster_id));
@@ -89,6 +91,35 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
       catalog.abandoned.insert(catalog.complete.extract(backup->name));
   }
   return catalog;
+}
+
+// An increment has checked its parent's files, so this looks only at the ends of chains.
+absl::Status CatalogStore::MarkLateManifests(Catalog* catalog) {
+  std::set<std::pair<std::string, uint64_t>> parents;
+  std::vector<const Manifest*> ends = catalog->ByTime();
+  for (const Manifest* backup : ends) parents.emplace(backup->parent, backup->parent_ts);
+  std::erase_if(ends, [&](const Manifest* b) { return parents.contains({b->name, b->ts}); });
+  Mutex mutex;
+  return threads_.ParallelFor(ends.size(), kReaders, [&](size_t i) -> absl::Status {
+    for (const Manifest* link = ends[i]; link != nullptr; link = catalog->ParentOf(*link)) {
+      ASSIGN_OR_RETURN(const bool was_removed, LacksDetails(*link));
+      if (!was_removed) break;
+      const MutexLock lock(&mutex);
+      catalog->marked.push_back(link->Id());
+    }
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<bool> CatalogStore::LacksDetails(const Manifest& backup) {
+  if (backup.details_sha256.empty()) return false;  // Format 1 has none.
+  const std::string file = kDetailsPrefix + backup.details_sha256;
+  const auto entries = store_.List(backup.Folder());
+  if (entries.ok() && std::ranges::count(*entries, file, &objstore::Entry::name) > 0) return false;
+  // The listing may be stale.
+  absl::Status read = store_.Get(backup.Folder() + "/" + file, kMaxManifestBytes).status();
+  if (absl::IsUnavailable(read)) return read;
+  return absl::IsNotFound(read);
 }
 
 // The backup may begin and be committed meanwhile, so the manifest is looked for before and after

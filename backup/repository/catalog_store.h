@@ -11,7 +11,7 @@
 namespace tikv::client {
 
 inline constexpr char kManifestFile[] = "/manifest.json", kUnfinishedFile[] = "/unfinished.json";
-inline constexpr char kMetaFile[] = "backupmeta";
+inline constexpr char kMetaFile[] = "backupmeta", kDetailsPrefix[] = "details-";
 inline constexpr char kLogFolder[] = ".log";
 inline constexpr size_t kMaxManifestBytes = 64 << 20;
 
@@ -77,6 +77,9 @@ class CatalogStore {
   void DropSummary(uint64_t cluster_id);
 
  private:
+  // Marks the backups whose manifests have arrived after their removal, in `catalog` alone.
+  absl::Status MarkLateManifests(Catalog* catalog);
+  absl::StatusOr<bool> LacksDetails(const Manifest& backup);
   absl::StatusOr<std::vector<PieceId>> ListPieces(uint64_t cluster_id, uint64_t ts);
   absl::StatusOr<std::vector<PieceId>> ListLog(uint64_t cluster_id, uint64_t ts);
   // Newest first.

@@ -30,6 +30,14 @@ absl::StatusOr<bool> CloseAll(Repository* repository, const std::vector<const Ma
   return closed->size() > before;
 }
 
+// A long pruning leaves time for a run to start over under the name of an expired backup.
+absl::Status RemoveUnlessReplaced(Repository* repository, const Manifest& backup) {
+  ASSIGN_OR_RETURN(Catalog now, repository->catalog().Load(backup.cluster_id, backup.name));
+  now.complete.merge(now.unfinished);
+  const Manifest* found = now.Find(backup.name);
+  return found != nullptr && found->ts != backup.ts ? absl::OkStatus() : repository->Remove(backup);
+}
+
 void ExplainPins(Catalog catalog, const Retention& retention, WallTime now,
                  absl::FunctionRef<bool(const Manifest&)> is_intact, Progress* progress) {
   const std::vector<StandbyPin> pins = std::exchange(catalog.pins, {});
@@ -90,7 +98,8 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   for (const Manifest* backup : expired) {
     const std::string& name = names.emplace_back(backup->name);
     if (!dry_run)
-      RETURN_IF_ERROR(Annotate(repository->Remove(*backup), "cannot remove backup " + name));
+      RETURN_IF_ERROR(
+          Annotate(RemoveUnlessReplaced(repository, *backup), "cannot remove backup " + name));
     catalog->complete.erase(name);
   }
   // Until then, the log's writer knows better how far a standby may be behind.

@@ -52,6 +52,13 @@ TEST_F(PruneTest, LeavesNothingOfABackupThatAnotherRunHasRemoved) {
   EXPECT_FALSE(std::filesystem::exists(dir_ + "/1/old"));
 }
 
+TEST_F(PruneTest, ARunThatItHasClosedDoesNotReportSuccess) {
+  const Manifest slow{.cluster_id = 1, .name = "slow", .ts = 15};
+  ASSERT_TRUE(repository_.Claim(slow).ok());
+  ASSERT_TRUE(repository_.catalog().Close(slow).ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(repository_.Commit(slow)));
+}
+
 TEST_F(PruneTest, ADryRunClosesNothingAndARealOneLeavesNothing) {
   EXPECT_THAT(PruneListing(/*dry_run=*/true), testing::ElementsAre("old"));
   EXPECT_FALSE(OldIsClosed());

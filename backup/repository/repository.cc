@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "backup/repository/write_once.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
@@ -25,7 +26,7 @@ std::string MetaCopyPath(const Manifest& backup, const std::string& part, std::s
 }
 
 std::string DetailsPath(const Manifest& backup, std::string_view sha256) {
-  return fmt::format("{}/details-{}", backup.Folder(), sha256);
+  return fmt::format("{}/{}{}", backup.Folder(), kDetailsPrefix, sha256);
 }
 
 std::string KeyCheckOf(const std::string& key) {
@@ -124,6 +125,13 @@ absl::Status Repository::Claim(const Manifest& backup) {
   return CheckUncommitted(backup);
 }
 
+absl::Status Repository::ClaimUnused(const Manifest& backup) {
+  ASSIGN_OR_RETURN(const bool is_first,
+                   PutUnlessTaken(store_.get(), backup.Folder() + kWriterFile, writer_id_));
+  return is_first ? CheckUncommitted(backup)
+                  : AlreadyExists("another run is writing backup {}", backup.name);
+}
+
 absl::Status Repository::CheckClaim(const Manifest& backup) {
   const auto writer = store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes);
   if (!writer.ok() && !absl::IsNotFound(writer.status())) return writer.status();
@@ -191,7 +199,10 @@ absl::StatusOr<std::string> Repository::WriteDetails(const Manifest& backup,
 
 absl::Status Repository::Commit(const Manifest& backup) {
   RETURN_IF_ERROR(CheckClaim(backup));
-  RETURN_IF_ERROR(store_->Put(backup.Folder() + kManifestFile, backup.Encode()));
+  const std::string path = backup.Folder() + kManifestFile;
+  ASSIGN_OR_RETURN(const bool is_first, PutUnlessTaken(store_.get(), path, backup.Encode()));
+  if (!is_first) return AlreadyExists("another run has completed backup {}", backup.name);
+  RETURN_IF_ERROR(ConfirmCommit(backup));
   // These do no harm where the credentials allow no deletions.
   store_->Remove(backup.Folder() + kUnfinishedFile).IgnoreError();
   store_->Remove(backup.Folder() + kWriterFile).IgnoreError();
@@ -200,12 +211,37 @@ absl::Status Repository::Commit(const Manifest& backup) {
   return absl::OkStatus();
 }
 
+// The run may have stalled for any time between its check of the claim and its put of the manifest.
+absl::Status Repository::ConfirmCommit(const Manifest& backup) {
+  ASSIGN_OR_RETURN(const bool closed, catalog_.IsClosed(backup));
+  if (store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes).value_or("") != writer_id_) {
+    const absl::Status present = CheckPresent(backup);
+    if (absl::IsDataLoss(present)) {
+      if (catalog_.Read(backup.cluster_id, backup.Id()).ok())
+        store_->Remove(backup.Folder() + kManifestFile).IgnoreError();
+      return AlreadyExists("another run has removed backup {}", backup.name);
+    }
+    RETURN_IF_ERROR(present);
+  }
+  if (!closed) return absl::OkStatus();
+  return AlreadyExists("another run is pruning backup {}, since a later one is complete",
+                       backup.name);
+}
+
 absl::Status Repository::Remove(const Manifest& backup) {
   // Removing backups is the way out of a full disk, and another run may be removing this one.
   if (absl::Status s = Begin(backup);
       !s.ok() && !absl::IsResourceExhausted(s) && !absl::IsNotFound(s))
     return s;
+  // A run writes the details, checks its claim, and then puts the manifest.  With the claim and the
+  // details going before any data, a manifest that still has its details has all its files.
+  RETURN_IF_ERROR(store_->Remove(backup.Folder() + kWriterFile));
   RETURN_IF_ERROR(store_->Remove(backup.Folder() + kManifestFile));
+  ASSIGN_OR_RETURN(const auto entries, store_->List(backup.Folder()));
+  for (const objstore::Entry& entry : entries) {
+    if (entry.name.starts_with(kDetailsPrefix))
+      RETURN_IF_ERROR(store_->Remove(backup.Folder() + "/" + entry.name));
+  }
   RETURN_IF_ERROR(catalog_.Unmark(backup));
   for (const char* part : {kTxnPart, kRawPart, kChangedPart})
     RETURN_IF_ERROR(store_->RemoveFolder(backup.Folder() + "/" + part));

@@ -44,6 +44,8 @@ class Repository {
   // ---- writing, in this order ----
   // Takes the backup over from any other run that is writing it.  AlreadyExists if it is complete.
   absl::Status Claim(const Manifest& backup);
+  // The same, but AlreadyExists if another run is writing it.
+  absl::Status ClaimUnused(const Manifest& backup);
   absl::Status Begin(const Manifest& backup);
   absl::Status CreateFolder(const Manifest& backup, const std::string& part);
   // What earlier runs have done of a part; empty if nothing.
@@ -61,6 +63,7 @@ class Repository {
                                         const backup::BackupMeta& meta);
   // Returns Manifest::details_sha256.
   absl::StatusOr<std::string> WriteDetails(const Manifest& backup, const BackupDetails& details);
+  // AlreadyExists if another run has completed or removed the backup, or is about to prune it.
   absl::Status Commit(const Manifest& backup);
   // What an interruption leaves counts as unfinished.
   absl::Status Remove(const Manifest& backup);
@@ -82,6 +85,7 @@ class Repository {
 
  private:
   absl::Status CheckUncommitted(const Manifest& backup);
+  absl::Status ConfirmCommit(const Manifest& backup);
   absl::Status CheckSize(const std::string& path, uint64_t expected);
   std::string KeyOf(const Manifest& backup) const;
 

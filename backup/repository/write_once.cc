@@ -19,6 +19,19 @@ absl::StatusOr<bool> HasConditionalPut(objstore::ObjectStore* store, const std::
   return PutConditionally(store, folder + "/probe", "{}");
 }
 
+absl::StatusOr<bool> PutUnlessTaken(objstore::ObjectStore* store, const std::string& path,
+                                    const std::string& text) {
+  const absl::Status put = store->PutIfAbsent(path, text);
+  if (!absl::IsAlreadyExists(put)) {
+    RETURN_IF_ERROR(absl::IsUnimplemented(put) ? store->Put(path, text) : put);
+    return true;
+  }
+  // An earlier attempt of this very put may have succeeded.
+  const absl::StatusOr<std::string> found = store->Get(path, text.size() + kMaxRecordBytes);
+  if (!absl::IsNotFound(found.status())) RETURN_IF_ERROR(found.status());
+  return found.ok() && *found == text;
+}
+
 absl::StatusOr<std::string> PutOnce(objstore::ObjectStore* store, Threads* threads,
                                     const std::string& path, const std::string& text) {
   if (auto found = store->Get(path, kMaxRecordBytes); !absl::IsNotFound(found.status()))

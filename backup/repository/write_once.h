@@ -13,6 +13,9 @@ namespace tikv::client {
 
 // Whether PutIfAbsent works in the folder, as a trial with a file of its own shows.
 absl::StatusOr<bool> HasConditionalPut(objstore::ObjectStore* store, const std::string& folder);
+// False if the file exists with another text.  Without a conditional put, this replaces it.
+absl::StatusOr<bool> PutUnlessTaken(objstore::ObjectStore* store, const std::string& path,
+                                    const std::string& text);
 // Returns the text of whoever came first.  Without a conditional put, that holds only if no put
 // takes longer than a second.
 absl::StatusOr<std::string> PutOnce(objstore::ObjectStore* store, Threads* threads,

@@ -45,6 +45,9 @@ class BackupRun {
       if (!options_.once)
         return AlreadyExists("backup {} exists already: another run has completed it as of {}",
                              name, TimeText(done->ts));
+      if (absl::Status present = repository_.CheckPresent(*done);
+          absl::IsDataLoss(present) || absl::IsUnavailable(present))
+        return Annotate(present, fmt::format("backup {} exists already, but fails a check", name));
       progress_.Note(fmt::format("backup {} exists already", name));
       return *done;
     }
@@ -74,7 +77,17 @@ class BackupRun {
     return Finish(backup, parent ? &*parent : nullptr);
   }
 
+  // The default name is that of a millisecond, in which another run may have begun too.
   absl::StatusOr<Manifest> Start() {
+    constexpr int kAttempts = 20;
+    for (int attempt = 1;; ++attempt) {
+      absl::StatusOr<Manifest> backup = TryToStart();
+      if (!std::exchange(name_is_taken_, false) || attempt == kAttempts) return backup;
+      cluster_.threads().Sleep(std::chrono::milliseconds(100));
+    }
+  }
+
+  absl::StatusOr<Manifest> TryToStart() {
     ASSIGN_OR_RETURN(latest_, catalog_.Latest(tenure_.folder));
     RETURN_IF_ERROR(PrepareToFollow());
     ASSIGN_OR_RETURN(Manifest full, Describe());
@@ -94,7 +107,7 @@ class BackupRun {
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     if (latest_.contains(kTxnPart) && latest[kTxnPart].Id() != latest_.at(kTxnPart).Id() &&
         !std::exchange(has_started_over_, true))
-      return Start();
+      return TryToStart();
     progress_.Note(fmt::format("making a full backup: {}", why));
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
@@ -238,7 +251,10 @@ class BackupRun {
   }
 
   absl::StatusOr<Manifest> Write(const Manifest& backup, const Manifest* parent) {
-    RETURN_IF_ERROR(repository_.Claim(backup));
+    const absl::Status claimed =
+        backup.name == options_.name ? repository_.Claim(backup) : repository_.ClaimUnused(backup);
+    name_is_taken_ = backup.name != options_.name && absl::IsAlreadyExists(claimed);
+    RETURN_IF_ERROR(claimed);
     RETURN_IF_ERROR(
         registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
     RETURN_IF_ERROR(repository_.Begin(backup));
@@ -334,6 +350,7 @@ class BackupRun {
   Tenure tenure_;
   std::map<std::string, Manifest> latest_;  // When this run began.
   bool has_started_over_ = false;
+  bool name_is_taken_ = false;  // The last one that this run has made up.
 };
 
 }  // namespace

@@ -140,8 +140,7 @@ absl::StatusOr<bool> StandbyRun::ApplyIncrements(uint64_t ts) {
     if (next == nullptr ||
         (!epoch.empty() && next->Epoch().id != protocol::HistoryEpoch::Decode(epoch, 0).id))
       break;
-    // A manifest that arrives late can outlive the pruning of its files.  Another increment may
-    // have the same commits.
+    // If it has lost files, another increment may have the same commits.
     absl::Status present = repository_.ReadDetails(*next).status();
     if (present.ok()) present = repository_.CheckPresent(*next);
     if (absl::IsDataLoss(present)) {

@@ -57,7 +57,6 @@ absl::StatusCode Classify(int status, std::string_view code) {
       {"ExpiredToken", kUnauthenticated},
       {"IDPCommunicationError", kUnavailable},
       {"IncompleteBody", kUnavailable},
-      {"ConditionalRequestConflict", kUnavailable},
       {"InvalidObjectState", kFailedPrecondition},
       {"NoSuchBucket", kInvalidArgument},
       {"NoSuchUpload", kAborted},
