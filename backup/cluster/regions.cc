@@ -1,7 +1,5 @@
 #include "backup/cluster/regions.h"
 
-#include <algorithm>
-
 #include "backup/repository/manifest.h"
 #include "lib/base/boundaries.h"
 #include "lib/base/status.h"
@@ -99,26 +97,21 @@ absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
 }
 
 absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit) {
-  std::optional<MonotonicTime> failing_since;
-  for (;;) {
-    const absl::StatusOr<RegionLeader> leader = cluster->Locate(range.start);
-    absl::Status status = leader.status();
-    KeyRange share;
-    if (leader.ok()) {
-      share = range.Within({range.start, leader->region.end_key()});
-      status = Annotate(visit(*leader, share),
-                        fmt::format("store {} at {}", leader->peer.store_id(), leader->address));
-    }
-    if (status.ok() && range.Skip(share)) {
-      failing_since.reset();
-      continue;
-    }
-    const MonotonicTime now = cluster->clock().Now();
-    if (!failing_since) failing_since = now;
-    if (!absl::IsUnavailable(status) || now - *failing_since > cluster->patience()) return status;
-    cluster->threads().Sleep(std::clamp<Duration>(
-        now - *failing_since, std::chrono::milliseconds(50), std::chrono::seconds(1)));
-  }
+  KeyRange share;
+  const auto visit_first = [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const RegionLeader leader, cluster->Locate(range.start));
+    share = range.Within({range.start, leader.region.end_key()});
+    return Annotate(visit(leader, share),
+                    fmt::format("store {} at {}", leader.peer.store_id(), leader.address));
+  };
+  do {
+    // The patience counts from the first failure, because one visit may take longer than that.
+    absl::Status status = visit_first();
+    if (absl::IsUnavailable(status))
+      status = RetryWhileUnavailable(&cluster->threads(), cluster->patience(), visit_first);
+    RETURN_IF_ERROR(status);
+  } while (range.Skip(share));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<uint64_t> CommitTimestampOf(ClusterLink* cluster, const std::string& key,

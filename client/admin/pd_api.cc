@@ -2,6 +2,7 @@
 
 #include <absl/strings/cord.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
@@ -109,11 +110,12 @@ std::string Indented(const nlohmann::json& value) { return DumpJson(value, 2) + 
 
 absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
                                    absl::FunctionRef<absl::Status()> attempt) {
+  constexpr Duration kMinPause = std::chrono::milliseconds(50), kMaxPause = 10 * kMinPause;
   const MonotonicTime deadline = threads->clock().Now() + limit;
-  for (;;) {
+  for (Duration pause = kMinPause;; pause = std::min(2 * pause, kMaxPause)) {
     absl::Status status = attempt();
     if (!absl::IsUnavailable(status) || threads->clock().Now() >= deadline) return status;
-    threads->Sleep(std::chrono::milliseconds(500));
+    threads->Sleep(pause);
   }
 }
 
