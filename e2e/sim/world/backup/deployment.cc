@@ -89,26 +89,35 @@ Program& Deployment::CancelPromotion(Site& site) {
   });
 }
 
-Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind) {
-  return Launch(
-      site, "backup create", [this, kind, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
-        const std::vector<std::string> raw_keys = applications_.RawKeys();
-        ASSIGN_OR_RETURN(
-            const client::Manifest backup,
-            client::CreateBackup(p.cluster(), p.repository(), {.kind = kind}, p.progress()));
-        backups_.push_back(backup);
-        applications_.OnBackup(backup, raw_keys);
-        return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
-                                           p.threads().clock().Wall(), p.progress())
-                            .status()
-                      : absl::OkStatus();
-      });
+Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind, const std::string& name) {
+  return Launch(site, "backup create",
+                [this, kind, name, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
+                  const std::vector<std::string> raw_keys = applications_.RawKeys();
+                  ASSIGN_OR_RETURN(
+                      const client::Manifest backup,
+                      client::CreateBackup(p.cluster(), p.repository(),
+                                           {.kind = kind, .name = name}, p.progress()));
+                  backups_.push_back(backup);
+                  applications_.OnBackup(backup, raw_keys);
+                  return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
+                                                     p.threads().clock().Wall(), p.progress())
+                                      .status()
+                                : absl::OkStatus();
+                });
 }
 
 void Deployment::CheckRetention() {
-  const client::Catalog catalog = world_.OpenRepository(nullptr)->catalog().Load(first_.id).value();
+  const auto repository = world_.OpenRepository(nullptr);
+  const client::Catalog catalog = repository->catalog().Load(first_.id).value();
   uint64_t last_full_ts = 0;
   for (const auto& [name, backup] : catalog.complete) {
+    if (catalog.IsMarked(backup)) continue;
+    // Other fibers run during a listing, so it is repeated before a backup is called incomplete.
+    if (const absl::Status present = repository->CheckPresent(backup); !present.ok()) {
+      const client::Catalog again = repository->catalog().Load(first_.id).value();
+      if (again.Find(name) != nullptr && !again.IsMarked(backup))
+        world_.Violate("I60", fmt::format("a backup on offer lacks files: {}", Message(present)));
+    }
     if (!backup.incremental()) last_full_ts = std::max(last_full_ts, backup.ts);
   }
   for (const client::Manifest& backup : backups_) {
@@ -118,6 +127,8 @@ void Deployment::CheckRetention() {
     if (catalog.abandoned.contains(backup.name)) continue;
     if (const absl::Status whole = catalog.Choose(backup.name, std::nullopt).status(); !whole.ok())
       world_.Violate("I60", fmt::format("pruning has taken a recent backup: {}", Message(whole)));
+    else if (catalog.Find(backup.name)->ts != backup.ts)
+      world_.Violate("I60", fmt::format("another run has overwritten backup {}", backup.name));
   }
 }
 

@@ -25,8 +25,9 @@ class Deployment {
   Program& Follow(Site& site);
   Program& Promote(Site& site, client::PromotionMode mode);
   Program& CancelPromotion(Site& site);
-  Program& BackUp(Site& site, client::BackupOptions::Kind kind);
+  Program& BackUp(Site& site, client::BackupOptions::Kind kind, const std::string& name = "");
   // A backup that was reported complete must be whole until a full backup is at least as recent.
+  // The same goes for every backup that is listed as complete.
   void CheckRetention();
   // Repeats `check` until it holds.
   void Demand(Site& site, const std::string& what, const Program::Main& check);

@@ -67,7 +67,7 @@ class DrillStorm {
         return WakeStalledRuns();
       case 15:
       case 16:
-        return RaceBackups();
+        return random_.OneIn(2) ? RaceBackups() : CommitLate();
       case 17:
         return CancelPromotion();
       default:
@@ -218,6 +218,25 @@ class DrillStorm {
       program->Resume();
       program->Wait().IgnoreError();
     }
+    deployment_.CheckRetention();
+  }
+
+  // A backup stalls before its commit.  Another run takes its name over, or prunes it.
+  void CommitLate() {
+    using Kind = client::BackupOptions::Kind;
+    Site& site = deployment_.Primary();
+    const bool same_name = random_.OneIn(2);
+    const std::string name = same_name ? fmt::format("job-{}", random_.Next()) : "";
+    Program& late =
+        deployment_.BackUp(site, random_.OneIn(2) ? Kind::kIncremental : Kind::kFull, name);
+    Stall(late, {"manifest.json put", "manifest.json put", "details"});
+    Program& other = deployment_.BackUp(site, Kind::kNewChain, name);
+    random_.OneIn(2) ? other.StallAt({}) : other.StallAt({random_.Between(1, 12), " remove"});
+    random_.OneIn(2) && late.StallAt({1}) ? late.Kill() : late.Resume();
+    late.Wait().IgnoreError();
+    deployment_.CheckRetention();
+    other.Resume();
+    other.Wait().IgnoreError();
     deployment_.CheckRetention();
   }
 
