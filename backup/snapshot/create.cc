@@ -62,14 +62,17 @@ class BackupRun {
   }
 
  private:
+  bool WantsFullBackup() const {
+    return options_.kind == Kind::kFull || options_.kind == Kind::kNewChain;
+  }
+
   absl::StatusOr<Manifest> Resume(const Manifest& backup) {
     RETURN_IF_ERROR(repository_.CheckKey(backup));
     if (backup.generation != tenure_.generation) return OutOfRange("an earlier primary began it");
     if (backup.only != options_.only) return OutOfRange("--only has changed");
     std::optional<Manifest> parent;
     if (backup.incremental()) {
-      if (options_.kind == Kind::kFull || options_.kind == Kind::kNewChain)
-        return OutOfRange("the unfinished backup is an increment");
+      if (WantsFullBackup()) return OutOfRange("the unfinished backup is an increment");
       ASSIGN_OR_RETURN(parent, ReadAncestor(backup.ParentId()));
     }
     RETURN_IF_ERROR(repository_.Claim(backup));
@@ -91,8 +94,9 @@ class BackupRun {
     ASSIGN_OR_RETURN(latest_, catalog_.Latest(tenure_.folder));
     RETURN_IF_ERROR(PrepareToFollow());
     ASSIGN_OR_RETURN(Manifest full, Describe());
-    if (options_.kind == Kind::kFull || latest_.empty()) return Write(full, nullptr);
-    full.requested = options_.kind == Kind::kNewChain;
+    ASSIGN_OR_RETURN(const bool needs_increment, NeedsIncrement(full));
+    if (!needs_increment) return Write(full, nullptr);
+    full.requested = WantsFullBackup();
     absl::StatusOr<Manifest> increment = WriteIncrement(full);
     if (increment.ok() && increment->name != full.name) return WriteAfter(*increment, full);
     if (!absl::IsOutOfRange(increment.status())) return increment;
@@ -112,6 +116,17 @@ class BackupRun {
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
     return Write(substitute, nullptr);
+  }
+
+  // Later increments build on a full backup, so the times before it are left to the log.  If that
+  // is interrupted, a standby can get past them only by an increment that closes the old chain.
+  absl::StatusOr<bool> NeedsIncrement(const Manifest& full) {
+    if (options_.kind != Kind::kFull) return !latest_.empty();
+    if (full.Kind() != kTxnPart || !latest_.contains(kTxnPart)) return false;
+    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(tenure_.folder, latest_.at(kTxnPart).ts));
+    ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, catalog_.Pins(tenure_.folder));
+    const auto is_live = [&](const StandbyPin& pin) { return pin.IsLive(cluster_.clock().Wall()); };
+    return log.End() != 0 || std::ranges::any_of(pins, is_live);
   }
 
   // A run that stalled before its announcement, and then failed, has hidden the backups since.
@@ -195,8 +210,7 @@ class BackupRun {
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
     ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
-    if (options_.kind != Kind::kNewChain && parent.key_check == full.key_check)
-      return Write(increment, &parent);
+    if (!WantsFullBackup() && parent.key_check == full.key_check) return Write(increment, &parent);
     increment.name = TimeName(full.ts) + "-increment";
     increment.parts.erase(kRawPart);
     return Write(increment, &parent);

@@ -9,7 +9,7 @@ namespace tikv::client {
 // A plain value.
 struct BackupOptions {
   enum class Kind {
-    kFull,
+    kFull,         // Where there is a log or a standby, it closes the chain as kNewChain does.
     kIncremental,  // Or a full one, if the latest backup cannot be continued.
     kNewChain,     // A full one, after an increment that leaves no gap before it.
     kMigration,    // As kIncremental, but it never starts over.

@@ -33,10 +33,32 @@ func (s *site) allOutput(args ...string) string {
 	return string(out)
 }
 
+// deleteIncrements leaves a standby no way across the gap in the log.
+func (s *site) deleteIncrements(url string) {
+	s.t.Helper()
+	for _, backup := range slices.Backward(s.list(url)) {
+		if backup.Type != "full" {
+			s.ctl("backup", "delete", url, "--name", backup.Name)
+		}
+	}
+}
+
+func TestAStandbyGetsPastAFullBackupDuringAnOutageOfTheLog(t *testing.T) {
+	t.Parallel()
+	url, primary, standby, _ := stalledPair(t)
+	primary.ctl("backup", "follow", "--stop")
+	primary.ctl("backup", "create", url, "--name=late", "--keep-last=1")
+	primary.ctl("txn", "put", "b", "3")
+	writer := primary.followInto(url)
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
+	require.Equal(t, primary.pairs(), standby.pairs())
+}
+
 func TestPruningLeavesAFailoverItsBackup(t *testing.T) {
 	t.Parallel()
 	url, primary, standby, pin := stalledPair(t)
 	contains(t, primary.allOutput("backup", "create", url, "--name=late", "--keep-last=1"), "--forget-standby "+filepath.Base(pin))
+	primary.deleteIncrements(url)
 	require.NotContains(t, standby.allOutput("standby", "promote", url, "--accept-loss"), "no intact backup from before")
 	restored := single(t, allow(url))
 	restored.ctl("restore", url)
@@ -110,6 +132,7 @@ func TestAPromotionFindsTheChainBehindSupersededBackups(t *testing.T) {
 		for _, only := range []string{"raw", "txn", "txn"} {
 			primary.ctl("backup", "create", url, "--only", only)
 		}
+		primary.deleteIncrements(url)
 		if damaged {
 			files, _ := filepath.Glob(url + "/*/log-start-0/txn/*/*.sst")
 			must(t, os.Remove(files[0]))
