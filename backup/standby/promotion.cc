@@ -305,7 +305,8 @@ class Promoter {
     if (newest.ts > standby().position) RETURN_IF_ERROR(run_.ApplyIncrements(newest.ts).status());
     if (newest.ts > standby().position)
       progress_.Warn(fmt::format(
-          "the standby cannot follow beyond {}, but a restore of backup {} would reach {}",
+          "the standby cannot follow beyond {}, but a restore of backup {} would reach {}; the "
+          "promotion supersedes that backup, so restore it elsewhere before pruning removes it",
           TimeText(standby().position), newest.name, TimeText(newest.ts)));
     RETURN_IF_ERROR(FinishPending(0));
     return Commit({.ts = standby().position});
@@ -423,8 +424,8 @@ class Promoter {
     auto latest = catalog_.Latest(state().source);
     if (latest.ok() && absl::IsDataLoss(catalog_.CheckChainStands((*latest)[kTxnPart])))
       progress_.Warn(
-          "the bucket has no intact backup from before the promotion, so nothing can be restored "
-          "until `backup follow` or `backup create` has made one of this cluster");
+          "the bucket has no intact backup from before the promotion, so this cluster's data "
+          "cannot be restored until `backup follow` or `backup create` has made one");
   }
 
   // A restore may find other remains of a range that was being deleted than this cluster has.  A
