@@ -37,6 +37,7 @@ class BackupRun {
   absl::StatusOr<Manifest> Run() {
     ASSIGN_OR_RETURN(tenure_, FindTenure(&cluster_, &repository_));
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
+    ASSIGN_OR_RETURN(kind_, ChooseKind());
     const std::string& name = options_.name;
     if (name.empty()) return Start();
     RETURN_IF_ERROR(CheckBackupName(name));
@@ -62,9 +63,21 @@ class BackupRun {
   }
 
  private:
-  bool WantsFullBackup() const {
-    return options_.kind == Kind::kFull || options_.kind == Kind::kNewChain;
+  // Later increments build on a full backup, so the times before it are left to the log.  If that
+  // is interrupted, a standby can get past them only by an increment that closes the old chain.
+  absl::StatusOr<Kind> ChooseKind() {
+    if (options_.kind != Kind::kFull || options_.only == kRawPart) return options_.kind;
+    ASSIGN_OR_RETURN(const auto latest, catalog_.Latest(tenure_.folder));
+    if (!latest.contains(kTxnPart)) return Kind::kFull;
+    const auto log = catalog_.LoadLog(tenure_.folder, latest.at(kTxnPart).ts);
+    const auto pins = catalog_.Pins(tenure_.folder);
+    if (!log.ok() || !pins.ok()) return Kind::kNewChain;
+    const auto is_live = [&](const StandbyPin& pin) { return pin.IsLive(cluster_.clock().Wall()); };
+    const bool is_followed = log->End() != 0 || std::ranges::any_of(*pins, is_live);
+    return is_followed ? Kind::kNewChain : Kind::kFull;
   }
+
+  bool WantsFullBackup() const { return kind_ == Kind::kFull || kind_ == Kind::kNewChain; }
 
   absl::StatusOr<Manifest> Resume(const Manifest& backup) {
     RETURN_IF_ERROR(repository_.CheckKey(backup));
@@ -94,39 +107,31 @@ class BackupRun {
     ASSIGN_OR_RETURN(latest_, catalog_.Latest(tenure_.folder));
     RETURN_IF_ERROR(PrepareToFollow());
     ASSIGN_OR_RETURN(Manifest full, Describe());
-    ASSIGN_OR_RETURN(const bool needs_increment, NeedsIncrement(full));
-    if (!needs_increment) return Write(full, nullptr);
+    if (kind_ == Kind::kFull || latest_.empty()) return Write(full, nullptr);
     full.requested = WantsFullBackup();
     absl::StatusOr<Manifest> increment = WriteIncrement(full);
-    if (increment.ok() && increment->name != full.name) return WriteAfter(*increment, full);
-    if (!absl::IsOutOfRange(increment.status())) return increment;
-    const std::string_view why = Message(increment.status());
-    if (options_.kind == Kind::kMigration)
-      return FailedPrecondition("the migration must start over with an empty cluster: {}", why);
+    if (increment.ok())
+      return increment->name == full.name ? increment : WriteAfter(*increment, full);
+    const absl::Status& failure = increment.status();
+    if (absl::IsAlreadyExists(failure) || absl::IsCancelled(failure)) return failure;
+    // Whoever asks only for a full backup gets one, whatever state the old chain is in.
+    if (!absl::IsOutOfRange(failure) && options_.kind != Kind::kFull) return failure;
+    if (kind_ == Kind::kMigration)
+      return FailedPrecondition("the migration must start over with an empty cluster: {}",
+                                Message(failure));
     // The cause may be that the cluster has become a standby meanwhile.
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     // Or that another run has begun a new chain, which this one can continue.
-    if (latest_.contains(kTxnPart) && full.Kind() == kTxnPart)
+    if (absl::IsOutOfRange(failure) && latest_.contains(kTxnPart) && full.Kind() == kTxnPart)
       RETURN_IF_ERROR(AnnounceNewestChain());
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     if (latest_.contains(kTxnPart) && latest[kTxnPart].Id() != latest_.at(kTxnPart).Id() &&
         !std::exchange(has_started_over_, true))
       return TryToStart();
-    progress_.Note(fmt::format("making a full backup: {}", why));
+    progress_.Note(fmt::format("making a full backup: {}", Message(failure)));
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
     return Write(substitute, nullptr);
-  }
-
-  // Later increments build on a full backup, so the times before it are left to the log.  If that
-  // is interrupted, a standby can get past them only by an increment that closes the old chain.
-  absl::StatusOr<bool> NeedsIncrement(const Manifest& full) {
-    if (options_.kind != Kind::kFull) return !latest_.empty();
-    if (full.Kind() != kTxnPart || !latest_.contains(kTxnPart)) return false;
-    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(tenure_.folder, latest_.at(kTxnPart).ts));
-    ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, catalog_.Pins(tenure_.folder));
-    const auto is_live = [&](const StandbyPin& pin) { return pin.IsLive(cluster_.clock().Wall()); };
-    return log.End() != 0 || std::ranges::any_of(pins, is_live);
   }
 
   // A run that stalled before its announcement, and then failed, has hidden the backups since.
@@ -180,10 +185,10 @@ class BackupRun {
 
   // Finding out reads a region on each store, which may be more than an increment does.
   absl::StatusOr<std::vector<std::string>> Parts() {
-    const bool continues_txn = options_.kind == Kind::kIncremental && options_.only.empty() &&
+    const bool continues_txn = kind_ == Kind::kIncremental && options_.only.empty() &&
                                cluster_.api() == kvrpcpb::V1 && !latest_.contains(kRawPart) &&
                                latest_.contains(kTxnPart) && latest_.at(kTxnPart).Keys() > 0;
-    if (options_.kind == Kind::kMigration) return std::vector<std::string>{kTxnPart};
+    if (kind_ == Kind::kMigration) return std::vector<std::string>{kTxnPart};
     if (continues_txn) return PartsWithTransactions(&cluster_);
     if (options_.only == kRawPart && cluster_.api() != kvrpcpb::V2 &&
         absl::IsFailedPrecondition(CheckOtherFamilies(&cluster_)))
@@ -273,10 +278,14 @@ class BackupRun {
         registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
     RETURN_IF_ERROR(repository_.Begin(backup));
     if (parent != nullptr) RETURN_IF_ERROR(GiveWayToNewChain(backup, *parent));
-    if (options_.name.empty())
+    if (backup.incremental() && WantsFullBackup()) {
+      progress_.Note(
+          fmt::format("ending the old chain with an increment as of {}", TimeText(backup.ts)));
+    } else if (options_.name.empty()) {
       progress_.Note(fmt::format(
           "{} backup as of {}; if it is interrupted, resume it with --name {}",
           backup.incremental() ? "incremental" : "full", TimeText(backup.ts), backup.name));
+    }
     return Finish(backup, parent);
   }
 
@@ -329,17 +338,20 @@ class BackupRun {
       RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(tenure_.folder, parent->Id()).status()));
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     const BackupId previous = latest[backup.Kind()].Id();
-    const bool leads =
-        backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain &&
-                                     backup.ts > latest[backup.Kind()].BaseId().ts);
+    const bool leads = backup.ts >= previous.ts || (parent == nullptr && kind_ == Kind::kNewChain &&
+                                                    backup.ts > latest[backup.Kind()].BaseId().ts);
     RETURN_IF_ERROR(repository_.CheckClaim(backup));
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
     if (parent == nullptr && backup.requested) catalog_.DropSummary(tenure_.folder);
     RETURN_IF_ERROR(repository_.Commit(backup));
     if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
-    if (leads && options_.kind != Kind::kFull && backup.Kind() == kTxnPart)
+    if (leads && (kind_ != Kind::kFull || options_.always_hold_gc) && backup.Kind() == kTxnPart)
       HoldForNextIncrement(backup);
+    // `backup delete` does not wait for a running increment.
+    if (parent != nullptr && absl::IsDataLoss(catalog_.Read(tenure_.folder, parent->Id()).status()))
+      return AlreadyExists("another run has removed backup {}, which backup {} needs", parent->name,
+                           backup.name);
     return absl::OkStatus();
   }
 
@@ -361,6 +373,7 @@ class BackupRun {
   Progress& progress_;
   CatalogStore& catalog_ = repository_.catalog();
   BackupRegistry registry_{&cluster_, repository_.Id()};
+  Kind kind_ = options_.kind;
   Tenure tenure_;
   std::map<std::string, Manifest> latest_;  // When this run began.
   bool has_started_over_ = false;

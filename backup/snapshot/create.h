@@ -9,7 +9,7 @@ namespace tikv::client {
 // A plain value.
 struct BackupOptions {
   enum class Kind {
-    kFull,         // Where there is a log or a standby, it closes the chain as kNewChain does.
+    kFull,         // With a log or a standby it tries kNewChain first.
     kIncremental,  // Or a full one, if the latest backup cannot be continued.
     kNewChain,     // A full one, after an increment that leaves no gap before it.
     kMigration,    // As kIncremental, but it never starts over.
@@ -23,8 +23,9 @@ struct BackupOptions {
   bool once = false;         // A complete backup of this name counts as success.
   bool compare = false;      // Read all data, to compare its checksum with the backup's.
   bool allow_plain = false;  // Even if the latest backup is encrypted.
-  // Unless kFull: how long GC is held afterwards, for the next increment.
+  // How long GC is held afterwards, for the next increment.
   Duration hold_gc = std::chrono::hours(25);
+  bool always_hold_gc = false;  // Even after kFull without a log or a standby.
   CancelCheck cancelled = [] { return false; };
 };
 

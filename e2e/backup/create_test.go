@@ -188,6 +188,17 @@ func TestManyAbandonedLocks(t *testing.T) {
 	}
 }
 
+func TestAFullBackupHoldsGCOnlyIfAsked(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "a", "1")
+	s.backUp(url)
+	require.NotContains(t, s.ctl("gc"), "backup-chain-")
+	s.backUp(url, "--hold-gc=1h")
+	contains(t, s.ctl("gc"), "backup-chain-")
+}
+
 func TestFailedPruneIsOnlyAWarning(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()

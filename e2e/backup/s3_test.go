@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"path/filepath"
 	"strings"
@@ -82,6 +83,26 @@ func TestS3(t *testing.T) {
 	if len(leaks) > 0 || strings.Contains(printed, minio.SecretKey) {
 		t.Errorf("the secret key shows in %v or in:\n%s", leaks, printed)
 	}
+}
+
+func TestAnIncrementFailsIfItsParentIsDeletedAtTheLastMoment(t *testing.T) {
+	t.Parallel()
+	s3 := startS3(t)
+	var s *site
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(s3.Endpoint, "http://")
+		if r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/child/manifest.json") {
+			if out, err := s.command("backup", "delete", s3.URL("prod"), "--name=parent").CombinedOutput(); err != nil {
+				t.Errorf("%v: %s", err, out)
+			}
+		}
+	}})
+	t.Cleanup(proxy.Close)
+	url := strings.Replace(s3.URL("prod"), s3.Endpoint, proxy.URL, 1)
+	s = withEnv(t, allow(url), minio.Credentials())
+	s.ctl("txn", "put", "a", "1")
+	s.backUp(url, "--name=parent", "--incremental")
+	s.refuses("has removed backup parent", "backup", "create", url, "--name=child", "--incremental")
 }
 
 func TestListingWithoutEnd(t *testing.T) {

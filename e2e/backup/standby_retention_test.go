@@ -47,11 +47,23 @@ func TestAStandbyGetsPastAFullBackupDuringAnOutageOfTheLog(t *testing.T) {
 	t.Parallel()
 	url, primary, standby, _ := stalledPair(t)
 	primary.ctl("backup", "follow", "--stop")
-	primary.ctl("backup", "create", url, "--name=late", "--keep-last=1")
+	require.NotRegexp(t, `--name \S+-increment`, primary.ctl("backup", "create", url, "--keep-last=1"))
+	backups := primary.list(url)
+	require.Regexp(t, "backup-chain-.*"+strings.TrimRight(backups[len(backups)-1].Time, ".0Z"), primary.ctl("gc"))
 	primary.ctl("txn", "put", "b", "3")
 	writer := primary.followInto(url)
 	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
 	require.Equal(t, primary.pairs(), standby.pairs())
+}
+
+func TestAFullBackupDoesNotNeedTheOldChain(t *testing.T) {
+	t.Parallel()
+	url, primary, _, _ := stalledPair(t)
+	files, _ := filepath.Glob(url + "/*/log-start-0/txn/backupmeta")
+	must(t, os.Remove(files[0]))
+	must(t, os.Symlink("backupmeta", files[0])) // Not even root can read it.
+	contains(t, primary.ctl("backup", "create", url, "--name=late", "--retry-for=1s"), "making a full backup")
+	primary.ctl("backup", "verify", url, "--name=late")
 }
 
 func TestPruningLeavesAFailoverItsBackup(t *testing.T) {

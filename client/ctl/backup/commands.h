@@ -33,6 +33,7 @@ struct BackupCommand {
   bool compare = false;
   std::string compression = "zstd";
   std::string hold_gc = "25h";
+  bool hold_gc_given = false;
 
   // create and prune
   size_t keep_last = 0;

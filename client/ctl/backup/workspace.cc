@@ -52,6 +52,7 @@ absl::StatusOr<BackupOptions> OptionsOf(const BackupCommand& command) {
   options.once = command.once;
   options.compare = command.compare;
   options.allow_plain = command.allow_plain;
+  options.always_hold_gc = command.hold_gc_given;
   if (command.incremental) options.kind = BackupOptions::Kind::kIncremental;
   if (command.new_chain) options.kind = BackupOptions::Kind::kNewChain;
   if (command.compression != "zstd")

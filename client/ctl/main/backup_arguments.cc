@@ -98,6 +98,7 @@ struct BackupVerb {
         ->capture_default_str();
     app->add_option("--hold-gc", c->hold_gc,
                     "How long old versions are kept for the next increment")
+        ->each([c = c](const std::string&) { c->hold_gc_given = true; })
         ->capture_default_str();
   }
   CLI::Option* AddWithoutAccess() const {
