@@ -81,6 +81,11 @@ func (s Suite) sharded() Suite {
 	return s
 }
 
+func (s Suite) only(pattern string) Suite {
+	s.Run = pattern
+	return s
+}
+
 func (s Suite) except(pattern string) Suite {
 	s.Skip = pattern
 	return s
@@ -97,7 +102,7 @@ var basicGroups = []Group{{
 	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 5, ColdMinutes: 2,
 	Targets: servers,
 	Suites: []Suite{
-		kv("txn", "txn pessimistic client copr", threeStores).sharded(),
+		kv("txn", "txn pessimistic client copr", threeStores).except("TestCommit/BelowMinCommitTS").sharded(),
 		kv("raw", "raw batch debug", threeStores),
 		kv("region", "region", threeStores).sharded(),
 		process("playground", "TestPlayground").except("TestPlaygroundWithTiDB"),
@@ -111,6 +116,8 @@ var basicGroups = []Group{{
 		kv("raw_v1ttl", "raw batch debug", "-small-files "+withTTL, "-api=v1ttl"),
 		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2").sharded(),
 		kv("bad", "bad", threeStores),
+		// BelowMinCommitTS commits at a timestamp that it has made up, which a resolved timestamp may pass at any moment.
+		kv("commit", "txn", "-stores 1 -store-config 'resolved-ts.enable = false'").only("TestCommit$"),
 		pd("etcd"), pd("http"), pd("handshake"), pd("tso"), pd("region"), pd("gc"), pd("bad"),
 		process("import", "TestImport|TestSplitRegionOnTable").sharded(),
 		{Name: "sql_replay", Packages: "sql/recording", Args: bin},
