@@ -6,8 +6,9 @@ tikv_library(NAME backup COLD PCH proto
           cluster/cluster_link.cc cluster/collector.cc cluster/history.cc cluster/pd_items.cc cluster/regions.cc
           cluster/restore_claim.cc cluster/restore_state.cc cluster/source_checks.cc settings/access_plan.cc
           settings/access_restorer.cc settings/etcd_keys.cc settings/keyspaces.cc settings/recorded_settings.cc
-          settings/settings.cc snapshot/backup_writer.cc snapshot/create.cc restore/file_loader.cc restore/restore.cc
-          restore/restore_plan.cc restore/restorer.cc restore/row_loader.cc restore/version_sender.cc log/chain_check.cc
+          settings/settings.cc snapshot/backup_writer.cc snapshot/continuation.cc snapshot/create.cc
+          restore/file_loader.cc restore/restore.cc restore/restore_plan.cc restore/restorer.cc
+          restore/row_loader.cc restore/version_sender.cc log/chain_check.cc
           log/demotion.cc log/demotion_state.cc log/follow.cc log/handover.cc log/log_lineage.cc log/log_upkeep.cc
           log/piece_builder.cc migration/migrate.cc migration/repair.cc standby/promotion.cc standby/standby.cc
           standby/standby_applier.cc standby/standby_run.cc standby/standby_step.cc standby/unlogged_data.cc

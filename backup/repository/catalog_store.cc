@@ -307,9 +307,10 @@ absl::Status CatalogStore::CheckNotPromoted(uint64_t cluster_id, uint64_t genera
                    ReadRecord<Promotion>(&store_, PromotionPath(cluster_id, generation)));
   if (!promotion) return absl::OkStatus();
   return Aborted(
-      "this cluster's backups here end at {}, when its standby, cluster {}, was promoted: keep "
-      "clients away, and use another URL to save its later commits",
-      TimeText(promotion->ts), promotion->successor);
+      "this cluster's backups here end at {}, when its standby, cluster {}, was promoted: {}",
+      TimeText(promotion->ts), promotion->successor,
+      promotion->clean() ? "make backups on the primary"
+                         : "keep clients away, and use another URL to save its later commits");
 }
 
 absl::StatusOr<std::vector<StandbyPin>> CatalogStore::Pins(uint64_t cluster_id) {

@@ -6,6 +6,7 @@
 #include "backup/cluster/source_checks.h"
 #include "backup/settings/settings.h"
 #include "backup/snapshot/backup_writer.h"
+#include "backup/snapshot/continuation.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
 
@@ -18,12 +19,6 @@ std::string TimeName(uint64_t ts) {
   std::string name = TimeText(ts);
   std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
   return name;
-}
-
-// Files that are damaged or archived end a chain.  Other errors may pass.
-absl::Status AsEndOfChain(const absl::Status& status) {
-  const bool lasting = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
-  return lasting ? absl::OutOfRangeError(status.message()) : status;
 }
 
 // Decides what to write, and commits it.  Throughout, OutOfRange says why a backup cannot be
@@ -46,8 +41,9 @@ class BackupRun {
       if (!options_.once)
         return AlreadyExists("backup {} exists already: another run has completed it as of {}",
                              name, TimeText(done->ts));
-      if (absl::Status present = repository_.CheckPresent(*done);
-          absl::IsDataLoss(present) || absl::IsUnavailable(present))
+      absl::Status present = CheckParent(&catalog_, *done);
+      if (present.ok()) present = repository_.CheckPresent(*done);
+      if (absl::IsDataLoss(present) || absl::IsUnavailable(present))
         return Annotate(present, fmt::format("backup {} exists already, but fails a check", name));
       progress_.Note(fmt::format("backup {} exists already", name));
       return *done;
@@ -68,13 +64,19 @@ class BackupRun {
   absl::StatusOr<Kind> ChooseKind() {
     if (options_.kind != Kind::kFull || options_.only == kRawPart) return options_.kind;
     ASSIGN_OR_RETURN(const auto latest, catalog_.Latest(tenure_.folder));
-    if (!latest.contains(kTxnPart)) return Kind::kFull;
-    const auto log = catalog_.LoadLog(tenure_.folder, latest.at(kTxnPart).ts);
-    const auto pins = catalog_.Pins(tenure_.folder);
-    if (!log.ok() || !pins.ok()) return Kind::kNewChain;
+    const bool closes_chain = latest.contains(kTxnPart) && MayHaveStandby().value_or(true);
+    return closes_chain ? Kind::kNewChain : Kind::kFull;
+  }
+
+  // One that cannot write to the bucket has no pin, so any log counts until it is stopped.
+  absl::StatusOr<bool> MayHaveStandby() {
+    ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, catalog_.Pins(tenure_.folder));
     const auto is_live = [&](const StandbyPin& pin) { return pin.IsLive(cluster_.clock().Wall()); };
-    const bool is_followed = log->End() != 0 || std::ranges::any_of(*pins, is_live);
-    return is_followed ? Kind::kNewChain : Kind::kFull;
+    if (std::ranges::any_of(pins, is_live)) return true;
+    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(tenure_.folder, 0));
+    if (log.End() == 0) return false;
+    ASSIGN_OR_RETURN(const std::string position, cluster_.items().Read(protocol::kLogPositionItem));
+    return !position.empty();
   }
 
   bool WantsFullBackup() const { return kind_ == Kind::kFull || kind_ == Kind::kNewChain; }
@@ -86,7 +88,7 @@ class BackupRun {
     std::optional<Manifest> parent;
     if (backup.incremental()) {
       if (WantsFullBackup()) return OutOfRange("the unfinished backup is an increment");
-      ASSIGN_OR_RETURN(parent, ReadAncestor(backup.ParentId()));
+      ASSIGN_OR_RETURN(parent, ReadAncestor(&repository_, tenure_.folder, backup.ParentId()));
     }
     RETURN_IF_ERROR(repository_.Claim(backup));
     progress_.Note(fmt::format("resuming backup {}, as of {}", backup.name, TimeText(backup.ts)));
@@ -123,31 +125,16 @@ class BackupRun {
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
     // Or that another run has begun a new chain, which this one can continue.
     if (absl::IsOutOfRange(failure) && latest_.contains(kTxnPart) && full.Kind() == kTxnPart)
-      RETURN_IF_ERROR(AnnounceNewestChain());
-    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
-    if (latest_.contains(kTxnPart) && latest[kTxnPart].Id() != latest_.at(kTxnPart).Id() &&
+      RETURN_IF_ERROR(AnnounceNewestChain(&catalog_, latest_.at(kTxnPart)));
+    ASSIGN_OR_RETURN(const auto latest, catalog_.Latest(tenure_.folder));
+    if (latest_.contains(kTxnPart) && latest.contains(kTxnPart) &&
+        latest.at(kTxnPart).Id() != latest_.at(kTxnPart).Id() &&
         !std::exchange(has_started_over_, true))
       return TryToStart();
     progress_.Note(fmt::format("making a full backup: {}", Message(failure)));
     ASSIGN_OR_RETURN(Manifest substitute, Describe());
     substitute.requested = full.requested;
     return Write(substitute, nullptr);
-  }
-
-  // A run that stalled before its announcement, and then failed, has hidden the backups since.
-  absl::Status AnnounceNewestChain() {
-    ASSIGN_OR_RETURN(const Catalog all, catalog_.Load(tenure_.folder));
-    const Manifest* newest = nullptr;
-    for (const Manifest* backup : all.ByTime()) {
-      if (backup->Kind() == kTxnPart &&
-          (newest == nullptr || backup->BaseId().ts >= newest->BaseId().ts))
-        newest = backup;
-    }
-    const Manifest& known = latest_.at(kTxnPart);
-    if (newest == nullptr || newest->ts <= known.ts ||
-        std::ranges::count(all.announced, newest->Id()) > 0)
-      return absl::OkStatus();
-    return catalog_.Announce(*newest, known.Id());
   }
 
   absl::Status PrepareToFollow() {
@@ -214,7 +201,7 @@ class BackupRun {
     increment.base = parent.BaseId();
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
-    ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
+    ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(&repository_, parent));
     if (!WantsFullBackup() && parent.key_check == full.key_check) return Write(increment, &parent);
     increment.name = TimeName(full.ts) + "-increment";
     increment.parts.erase(kRawPart);
@@ -225,31 +212,6 @@ class BackupRun {
     ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(&cluster_));
     if (backup.exact && epoch.Resume(backup.Epoch().id, backup.ts).ok()) return absl::OkStatus();
     return OutOfRange("there was a recovery or a restore since backup {} began", backup.name);
-  }
-
-  // Checks the files of both ends of the chain and of one backup between them, so that the cost
-  // does not grow with the chain.  Returns whose turn is next.
-  absl::StatusOr<BackupId> CheckAncestors(const Manifest& parent, const BackupId& base) {
-    RETURN_IF_ERROR(AsEndOfChain(catalog_.CheckChainStands(parent)));
-    RETURN_IF_ERROR(CheckAncestor(parent));
-    if (!parent.incremental() || base.name.empty()) return BackupId();
-    RETURN_IF_ERROR(ReadAncestor(base).status());
-    ASSIGN_OR_RETURN(
-        const Manifest checked,
-        ReadAncestor(parent.check_next.ts > base.ts ? parent.check_next : parent.ParentId()));
-    return checked.ParentId();
-  }
-
-  absl::StatusOr<Manifest> ReadAncestor(const BackupId& id) {
-    absl::StatusOr<Manifest> ancestor = catalog_.Read(tenure_.folder, id);
-    RETURN_IF_ERROR(ancestor.ok() ? CheckAncestor(*ancestor) : AsEndOfChain(ancestor.status()));
-    return ancestor;
-  }
-
-  absl::Status CheckAncestor(const Manifest& ancestor) {
-    const absl::Status present = repository_.CheckPresent(ancestor);
-    if (absl::IsDataLoss(present)) catalog_.Mark(ancestor, present).IgnoreError();
-    return AsEndOfChain(present);
   }
 
   // Both are of one timestamp, so this compares the old chain with the cluster at no cost.
@@ -305,6 +267,12 @@ class BackupRun {
     absl::Status status = CheckHistory(backup, parent);
     if (status.ok()) status = writer.Write();
     if (status.ok()) status = Commit(backup, parent);
+    // `backup delete` does not wait for a running increment.
+    if (status.ok() && absl::IsDataLoss(CheckParent(&catalog_, backup))) {
+      writer.ReleaseGc();
+      RETURN_IF_ERROR(repository_.Remove(backup));
+      return OutOfRange("another run has removed backup {}", backup.parent);
+    }
     if (!status.ok() && !absl::IsUnavailable(status) && repository_.WasRemoved(backup)) {
       // No pruning would find what this run has written since.
       repository_.objects().RemoveFolder(backup.Folder()).IgnoreError();
@@ -334,8 +302,7 @@ class BackupRun {
   absl::Status Commit(const Manifest& backup, const Manifest* parent) {
     RETURN_IF_ERROR(CheckHistory(backup, parent));
     // Other runs may have removed the parent, or committed later backups.
-    if (parent != nullptr)
-      RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(tenure_.folder, parent->Id()).status()));
+    RETURN_IF_ERROR(AsEndOfChain(CheckParent(&catalog_, backup)));
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(tenure_.folder));
     const BackupId previous = latest[backup.Kind()].Id();
     const bool leads = backup.ts >= previous.ts || (parent == nullptr && kind_ == Kind::kNewChain &&
@@ -348,10 +315,6 @@ class BackupRun {
     if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
     if (leads && (kind_ != Kind::kFull || options_.always_hold_gc) && backup.Kind() == kTxnPart)
       HoldForNextIncrement(backup);
-    // `backup delete` does not wait for a running increment.
-    if (parent != nullptr && absl::IsDataLoss(catalog_.Read(tenure_.folder, parent->Id()).status()))
-      return AlreadyExists("another run has removed backup {}, which backup {} needs", parent->name,
-                           backup.name);
     return absl::OkStatus();
   }
 

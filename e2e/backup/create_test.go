@@ -199,6 +199,17 @@ func TestAFullBackupHoldsGCOnlyIfAsked(t *testing.T) {
 	contains(t, s.ctl("gc"), "backup-chain-")
 }
 
+func TestOnceDoesNotAcceptAnIncrementWithoutItsParent(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "a", "1")
+	parent := s.backUp(url, "--name=parent", "--incremental")
+	s.backUp(url, "--name=child", "--incremental")
+	must(t, os.RemoveAll(filepath.Join(url, parent.Cluster, "parent")))
+	s.refuses("backup parent is missing", "backup", "create", url, "--name=child", "--incremental", "--once")
+}
+
 func TestFailedPruneIsOnlyAWarning(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()

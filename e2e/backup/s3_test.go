@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -85,16 +86,19 @@ func TestS3(t *testing.T) {
 	}
 }
 
-func TestAnIncrementFailsIfItsParentIsDeletedAtTheLastMoment(t *testing.T) {
+func TestAnIncrementWhoseParentIsDeletedAtTheLastMoment(t *testing.T) {
 	t.Parallel()
 	s3 := startS3(t)
 	var s *site
+	var deletion sync.Once
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(s3.Endpoint, "http://")
 		if r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/child/manifest.json") {
-			if out, err := s.command("backup", "delete", s3.URL("prod"), "--name=parent").CombinedOutput(); err != nil {
-				t.Errorf("%v: %s", err, out)
-			}
+			deletion.Do(func() {
+				if out, err := s.command("backup", "delete", s3.URL("prod"), "--name=parent").CombinedOutput(); err != nil {
+					t.Errorf("%v: %s", err, out)
+				}
+			})
 		}
 	}})
 	t.Cleanup(proxy.Close)
@@ -102,7 +106,8 @@ func TestAnIncrementFailsIfItsParentIsDeletedAtTheLastMoment(t *testing.T) {
 	s = withEnv(t, allow(url), minio.Credentials())
 	s.ctl("txn", "put", "a", "1")
 	s.backUp(url, "--name=parent", "--incremental")
-	s.refuses("has removed backup parent", "backup", "create", url, "--name=child", "--incremental")
+	contains(t, s.ctl("backup", "create", url, "--name=child", "--incremental"), "making a full backup: another run has removed backup parent")
+	s.ctl("backup", "verify", url, "--name=child")
 }
 
 func TestListingWithoutEnd(t *testing.T) {

@@ -56,6 +56,17 @@ func TestAStandbyGetsPastAFullBackupDuringAnOutageOfTheLog(t *testing.T) {
 	require.Equal(t, primary.pairs(), standby.pairs())
 }
 
+func TestAFullBackupClosesTheChainUntilTheLogIsStopped(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary := single(t, allow(url)+quickFeed)
+	primary.ctl("txn", "put", "a", "1")
+	primary.followInto(url).kill()
+	contains(t, primary.ctl("backup", "create", url), "ending the old chain")
+	primary.ctl("backup", "follow", "--stop")
+	require.NotContains(t, primary.ctl("backup", "create", url), "ending the old chain")
+}
+
 func TestAFullBackupDoesNotNeedTheOldChain(t *testing.T) {
 	t.Parallel()
 	url, primary, _, _ := stalledPair(t)
