@@ -8,11 +8,6 @@
 #include "protocol/backup.h"
 
 namespace tikv::client {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history,
-                                                generation, begin_ts, ts, last_key, last_pair,
-                                                put_key, put_ts)
-
 namespace {
 
 KeyRange RangeOfHexKey(const std::string& hex) {

@@ -2,27 +2,10 @@
 #pragma once
 
 #include "backup/cluster/cluster_link.h"
+#include "backup/cluster/log_writer_record.h"
 #include "backup/repository/log_piece.h"
 
 namespace tikv::client {
-
-// PD's item protocol::kLogWriterItem.
-struct LogWriterRecord {
-  std::string location;  // Repository::Id.
-  std::string writer;    // Repository::writer_id.
-  std::string history;
-  uint64_t generation = 0;
-  uint64_t begin_ts = 0;  // Earlier pieces may be of another history.
-  uint64_t ts = 0;        // No piece ends later.
-  // The last row up to `ts` that was not deleted with a range since: its key in hex, or "" if there
-  // is none, and the checksum of what a read finds there.
-  std::string last_key;
-  Checksum last_pair;
-  // The same for the last row that is not a deletion.  It also shows a rollback of rows that have
-  // left every value as it was.
-  std::string put_key;
-  uint64_t put_ts = 0;
-};
 
 // OutOfRange says why the log cannot go on without a gap.  Aborted means that this writer must end.
 // README.md has the reasoning.  Calls block.  Not thread-safe.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "backup/cluster/history.h"
+#include "backup/cluster/log_writer_record.h"
 #include "backup/cluster/source_checks.h"
 #include "backup/settings/settings.h"
 #include "backup/snapshot/backup_writer.h"
@@ -68,15 +69,14 @@ class BackupRun {
     return closes_chain ? Kind::kNewChain : Kind::kFull;
   }
 
-  // One that cannot write to the bucket has no pin, so any log counts until it is stopped.
+  // One that cannot write to the bucket has no pin, so a log here counts until it is stopped.
   absl::StatusOr<bool> MayHaveStandby() {
     ASSIGN_OR_RETURN(const std::vector<StandbyPin> pins, catalog_.Pins(tenure_.folder));
     const auto is_live = [&](const StandbyPin& pin) { return pin.IsLive(cluster_.clock().Wall()); };
     if (std::ranges::any_of(pins, is_live)) return true;
-    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(tenure_.folder, 0));
-    if (log.End() == 0) return false;
-    ASSIGN_OR_RETURN(const std::string position, cluster_.items().Read(protocol::kLogPositionItem));
-    return !position.empty();
+    ASSIGN_OR_RETURN(const std::string item, cluster_.items().Read(protocol::kLogWriterItem));
+    LogWriterRecord log;
+    return DecodeJson(item, &log) && log.location == repository_.Id();
   }
 
   bool WantsFullBackup() const { return kind_ == Kind::kFull || kind_ == Kind::kNewChain; }
@@ -266,13 +266,15 @@ class BackupRun {
     BackupWriter writer(&cluster_, &repository_, &options_, parent, &backup, &progress_);
     absl::Status status = CheckHistory(backup, parent);
     if (status.ok()) status = writer.Write();
-    if (status.ok()) status = Commit(backup, parent);
+    std::optional<Manifest> replaced;
+    if (status.ok()) status = Commit(backup, parent, &replaced);
     // `backup delete` does not wait for a running increment.
     if (status.ok() && absl::IsDataLoss(CheckParent(&catalog_, backup))) {
       writer.ReleaseGc();
       RETURN_IF_ERROR(repository_.Remove(backup));
       return OutOfRange("another run has removed backup {}", backup.parent);
     }
+    if (status.ok() && replaced) PrepareNextIncrement(backup, *replaced);
     if (!status.ok() && !absl::IsUnavailable(status) && repository_.WasRemoved(backup)) {
       // No pruning would find what this run has written since.
       repository_.objects().RemoveFolder(backup.Folder()).IgnoreError();
@@ -299,7 +301,9 @@ class BackupRun {
     return parent != nullptr ? CheckChangesKnown(&cluster_, *parent) : absl::OkStatus();
   }
 
-  absl::Status Commit(const Manifest& backup, const Manifest* parent) {
+  // If it becomes the latest backup, `replaced` is the one that was.
+  absl::Status Commit(const Manifest& backup, const Manifest* parent,
+                      std::optional<Manifest>* replaced) {
     RETURN_IF_ERROR(CheckHistory(backup, parent));
     // Other runs may have removed the parent, or committed later backups.
     RETURN_IF_ERROR(AsEndOfChain(CheckParent(&catalog_, backup)));
@@ -312,13 +316,13 @@ class BackupRun {
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
     if (parent == nullptr && backup.requested) catalog_.DropSummary(tenure_.folder);
     RETURN_IF_ERROR(repository_.Commit(backup));
-    if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
-    if (leads && (kind_ != Kind::kFull || options_.always_hold_gc) && backup.Kind() == kTxnPart)
-      HoldForNextIncrement(backup);
+    if (leads) *replaced = latest[backup.Kind()];
     return absl::OkStatus();
   }
 
-  void HoldForNextIncrement(const Manifest& backup) {
+  void PrepareNextIncrement(const Manifest& backup, const Manifest& replaced) {
+    registry_.Remove(replaced.ParentId());
+    if ((kind_ == Kind::kFull && !options_.always_hold_gc) || backup.Kind() != kTxnPart) return;
     absl::Status held = cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
     // Another run may just have begun a new chain at an earlier time, whose hold this has replaced.
     if (const auto latest = catalog_.Latest(tenure_.folder);

@@ -14,7 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -90,24 +90,27 @@ func TestAnIncrementWhoseParentIsDeletedAtTheLastMoment(t *testing.T) {
 	t.Parallel()
 	s3 := startS3(t)
 	var s *site
-	var deletion sync.Once
+	var armed atomic.Bool
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(s3.Endpoint, "http://")
-		if r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/child/manifest.json") {
-			deletion.Do(func() {
-				if out, err := s.command("backup", "delete", s3.URL("prod"), "--name=parent").CombinedOutput(); err != nil {
-					t.Errorf("%v: %s", err, out)
-				}
-			})
+		if r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/manifest.json") && armed.Swap(false) {
+			if out, err := s.command("backup", "delete", s3.URL("prod"), "--name=parent").CombinedOutput(); err != nil {
+				t.Errorf("%v: %s", err, out)
+			}
 		}
 	}})
 	t.Cleanup(proxy.Close)
 	url := strings.Replace(s3.URL("prod"), s3.Endpoint, proxy.URL, 1)
 	s = withEnv(t, allow(url), minio.Credentials())
 	s.ctl("txn", "put", "a", "1")
-	s.backUp(url, "--name=parent", "--incremental")
-	contains(t, s.ctl("backup", "create", url, "--name=child", "--incremental"), "making a full backup: another run has removed backup parent")
-	s.ctl("backup", "verify", url, "--name=child")
+	// The first parent is a full backup.  The second is an increment, whose own parent can take its place.
+	for i, want := range []string{"making a full backup: another run has removed backup parent", "is complete: incremental"} {
+		s.backUp(url, "--name=parent", "--incremental")
+		armed.Store(true)
+		name := fmt.Sprint("--name=child-", i)
+		contains(t, s.ctl("backup", "create", url, name, "--incremental"), want)
+		s.ctl("backup", "verify", url, name)
+	}
 }
 
 func TestListingWithoutEnd(t *testing.T) {

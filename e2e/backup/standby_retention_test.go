@@ -58,12 +58,15 @@ func TestAStandbyGetsPastAFullBackupDuringAnOutageOfTheLog(t *testing.T) {
 
 func TestAFullBackupClosesTheChainUntilTheLogIsStopped(t *testing.T) {
 	t.Parallel()
-	url := t.TempDir()
-	primary := single(t, allow(url)+quickFeed)
+	dir := t.TempDir()
+	url := filepath.Join(dir, "first")
+	primary := single(t, allow(dir)+quickFeed)
 	primary.ctl("txn", "put", "a", "1")
 	primary.followInto(url).kill()
 	contains(t, primary.ctl("backup", "create", url), "ending the old chain")
 	primary.ctl("backup", "follow", "--stop")
+	require.NotContains(t, primary.ctl("backup", "create", url), "ending the old chain")
+	primary.followInto(filepath.Join(dir, "other"))
 	require.NotContains(t, primary.ctl("backup", "create", url), "ending the old chain")
 }
 
