@@ -33,7 +33,7 @@ class BackupRun {
   absl::StatusOr<Manifest> Run() {
     ASSIGN_OR_RETURN(tenure_, FindTenure(&cluster_, &repository_));
     RETURN_IF_ERROR(catalog_.CheckNotPromoted(tenure_.folder, tenure_.generation));
-    ASSIGN_OR_RETURN(kind_, ChooseKind());
+    RETURN_IF_ERROR(DecideWhetherToCloseChain());
     const std::string& name = options_.name;
     if (name.empty()) return Start();
     RETURN_IF_ERROR(CheckBackupName(name));
@@ -62,11 +62,16 @@ class BackupRun {
  private:
   // Later increments build on a full backup, so the times before it are left to the log.  If that
   // is interrupted, a standby can get past them only by an increment that closes the old chain.
-  absl::StatusOr<Kind> ChooseKind() {
-    if (options_.kind != Kind::kFull || options_.only == kRawPart) return options_.kind;
+  absl::Status DecideWhetherToCloseChain() {
+    if (options_.kind != Kind::kFull || options_.only == kRawPart) return absl::OkStatus();
     ASSIGN_OR_RETURN(const auto latest, catalog_.Latest(tenure_.folder));
-    const bool closes_chain = latest.contains(kTxnPart) && MayHaveStandby().value_or(true);
-    return closes_chain ? Kind::kNewChain : Kind::kFull;
+    if (!latest.contains(kTxnPart)) return absl::OkStatus();
+    const bool is_followed = MayHaveStandby().value_or(true);
+    holds_gc_ |= is_followed;
+    // While this runs, a standby may begin with the pieces of a log that was stopped.
+    if (is_followed || catalog_.LoadLog(tenure_.folder, 0).value_or(LogIndex()).End() != 0)
+      kind_ = Kind::kNewChain;
+    return absl::OkStatus();
   }
 
   // One that cannot write to the bucket has no pin, so a log here counts until it is stopped.
@@ -290,6 +295,8 @@ class BackupRun {
       if (absl::IsAlreadyExists(claim)) return claim;
       if (claim.ok()) repository_.Remove(backup).IgnoreError();
     }
+    // Nothing else keeps the versions until the full backup begins.  This hold soon expires.
+    if (status.ok() && parent != nullptr && !holds_gc_) return backup;
     // Increments that keep failing must not hold GC at their parent for ever.
     if (status.ok() || hopeless || parent != nullptr) writer.ReleaseGc();
     RETURN_IF_ERROR(status);
@@ -322,7 +329,7 @@ class BackupRun {
 
   void PrepareNextIncrement(const Manifest& backup, const Manifest& replaced) {
     registry_.Remove(replaced.ParentId());
-    if ((kind_ == Kind::kFull && !options_.always_hold_gc) || backup.Kind() != kTxnPart) return;
+    if (!holds_gc_ || backup.Kind() != kTxnPart) return;
     absl::Status held = cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
     // Another run may just have begun a new chain at an earlier time, whose hold this has replaced.
     if (const auto latest = catalog_.Latest(tenure_.folder);
@@ -341,6 +348,7 @@ class BackupRun {
   CatalogStore& catalog_ = repository_.catalog();
   BackupRegistry registry_{&cluster_, repository_.Id()};
   Kind kind_ = options_.kind;
+  bool holds_gc_ = kind_ != Kind::kFull || options_.always_hold_gc;  // For the next increment.
   Tenure tenure_;
   std::map<std::string, Manifest> latest_;  // When this run began.
   bool has_started_over_ = false;

@@ -3,6 +3,7 @@ package backup
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,31 +44,42 @@ func (s *site) deleteIncrements(url string) {
 	}
 }
 
+func (s *site) chainHoldsGCAtLatest(url string) bool {
+	s.t.Helper()
+	backups := s.list(url)
+	// `gc` leaves out the trailing zeros of a time.
+	latest := regexp.MustCompile(`\.?0*Z$`).ReplaceAllString(backups[len(backups)-1].Time, "Z")
+	return regexp.MustCompile("backup-chain-.*" + regexp.QuoteMeta(latest)).MatchString(s.ctl("gc"))
+}
+
 func TestAStandbyGetsPastAFullBackupDuringAnOutageOfTheLog(t *testing.T) {
 	t.Parallel()
 	url, primary, standby, _ := stalledPair(t)
 	primary.ctl("backup", "follow", "--stop")
 	require.NotRegexp(t, `--name \S+-increment`, primary.ctl("backup", "create", url, "--keep-last=1"))
-	backups := primary.list(url)
-	require.Regexp(t, "backup-chain-.*"+strings.TrimRight(backups[len(backups)-1].Time, ".0Z"), primary.ctl("gc"))
+	require.True(t, primary.chainHoldsGCAtLatest(url))
 	primary.ctl("txn", "put", "b", "3")
 	writer := primary.followInto(url)
 	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
 	require.Equal(t, primary.pairs(), standby.pairs())
 }
 
-func TestAFullBackupClosesTheChainUntilTheLogIsStopped(t *testing.T) {
+func TestAFullBackupMovesTheGCHoldUntilTheLogIsStopped(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	url := filepath.Join(dir, "first")
 	primary := single(t, allow(dir)+quickFeed)
 	primary.ctl("txn", "put", "a", "1")
 	primary.followInto(url).kill()
-	contains(t, primary.ctl("backup", "create", url), "ending the old chain")
+	holdsGC := func() bool {
+		contains(t, primary.ctl("backup", "create", url), "ending the old chain")
+		return primary.chainHoldsGCAtLatest(url)
+	}
+	require.True(t, holdsGC())
 	primary.ctl("backup", "follow", "--stop")
-	require.NotContains(t, primary.ctl("backup", "create", url), "ending the old chain")
-	primary.followInto(filepath.Join(dir, "other"))
-	require.NotContains(t, primary.ctl("backup", "create", url), "ending the old chain")
+	require.False(t, holdsGC())
+	primary.followInto(filepath.Join(dir, "other")).kill()
+	require.False(t, holdsGC())
 }
 
 func TestAFullBackupDoesNotNeedTheOldChain(t *testing.T) {

@@ -143,7 +143,7 @@ var basicGroups = []Group{{
 		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552, 77010187, 77010575, 731000056),
 		regressionSeeds("--drill", 5043, 5095, 6015, 7067, 8085, 9099, 9324, 9655, 9705, 10475, 10654, 12267, 12802, 13098, 13456,
 			20321396, 20321495, 20321612, 20321614, 20321685, 20340190, 20340193, 20350467, 20361442, 20361526,
-			20400035, 20400292),
+			20400035, 20400292, 20420240),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
 	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,
