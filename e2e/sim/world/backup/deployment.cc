@@ -90,20 +90,21 @@ Program& Deployment::CancelPromotion(Site& site) {
 }
 
 Program& Deployment::BackUp(Site& site, client::BackupOptions::Kind kind, const std::string& name) {
-  return Launch(site, "backup create",
-                [this, kind, name, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
-                  const std::vector<std::string> raw_keys = applications_.RawKeys();
-                  ASSIGN_OR_RETURN(
-                      const client::Manifest backup,
-                      client::CreateBackup(p.cluster(), p.repository(),
-                                           {.kind = kind, .name = name}, p.progress()));
-                  backups_.push_back(backup);
-                  applications_.OnBackup(backup, raw_keys);
-                  return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
-                                                     p.threads().clock().Wall(), p.progress())
-                                      .status()
-                                : absl::OkStatus();
-                });
+  return Launch(
+      site, "backup create",
+      [this, kind, name, prunes = !random_.OneIn(3)](Program& p) -> absl::Status {
+        const std::vector<std::string> raw_keys = applications_.RawKeys();
+        raw_keys_by_name_.try_emplace(name, raw_keys);
+        ASSIGN_OR_RETURN(const client::Manifest backup,
+                         client::CreateBackup(p.cluster(), p.repository(),
+                                              {.kind = kind, .name = name}, p.progress()));
+        backups_.push_back(backup);
+        applications_.OnBackup(backup, p.has_resumed() ? raw_keys_by_name_.at(name) : raw_keys);
+        return prunes ? client::PruneAfter(backup, p.repository(), client::Retention(),
+                                           p.threads().clock().Wall(), p.progress())
+                            .status()
+                      : absl::OkStatus();
+      });
 }
 
 void Deployment::CheckRetention() {

@@ -71,6 +71,8 @@ class Deployment {
   std::map<uint64_t, const Site*> successors_;  // By the generation that they have ended.
   std::set<uint64_t> reloading_;
   std::vector<client::Manifest> backups_;  // That BackUp has reported complete.
+  // Those that were written before the first run of a backup began.  A resumed one may lack others.
+  std::map<std::string, std::vector<std::string>> raw_keys_by_name_;
   const Site* log_stopped_at_ = nullptr;
   bool storming_ = true, writing_ = true, stopped_ = false;
 };

@@ -204,6 +204,8 @@ Program::Program(DrillWorld* world, Site* site, const std::string& name)
           [this](std::string_view line) {
             if (line.find('%') == line.npos)
               world_.Note(fmt::format("{}: {}", machine_.name(), line.substr(0, line.size() - 1)));
+            if (line.starts_with("resuming backup")) has_resumed_ = true;
+            if (line.starts_with("starting over")) has_resumed_ = false;
             if (line.starts_with("making a full backup")) ++world_.report.counts["broken chains"];
             if (line.starts_with("making a full backup: garbage collection has passed"))
               ++world_.report.counts["chains that GC has ended"];

@@ -73,6 +73,8 @@ class Program {
   client::Repository* repository() { return repository_.get(); }
   client::Progress* progress() { return &progress_; }
   Threads& threads() { return fibers_; }
+  // Whether its backup is one that an earlier run has begun.
+  bool has_resumed() const { return has_resumed_; }
   // Runs start(context, done) on the driver's strand, and waits.
   template <class Result>
   Result OnDriver(auto start) {
@@ -108,6 +110,7 @@ class Program {
   std::shared_ptr<client::ClusterPort> port_;
   std::unique_ptr<client::ClusterLink> cluster_;
   std::optional<absl::Status> result_;
+  bool has_resumed_ = false;
   const std::unique_ptr<Signal> ended_ = world_.fibers.NewSignal();
 };
 
