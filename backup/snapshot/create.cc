@@ -256,6 +256,13 @@ class BackupRun {
     return Finish(backup, parent);
   }
 
+  // After an increment that cannot go on, this run starts over under the same name.  It must not
+  // remove the folder in between: a removal that stalls could hit another run's backup of that
+  // name.
+  bool WillBeOverwritten(const Manifest& backup) const {
+    return backup.incremental() && backup.name == options_.name && kind_ != Kind::kMigration;
+  }
+
   // A run that begins a chain prunes the old one, unless it sees an increment under way there.  If
   // it has closed the parent already, it may have looked too early to see this one.
   absl::Status GiveWayToNewChain(const Manifest& increment, const Manifest& parent) {
@@ -263,7 +270,7 @@ class BackupRun {
     ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
     if (!closed && backups[kTxnPart].BaseId() == increment.base) return absl::OkStatus();
     RETURN_IF_ERROR(repository_.CheckClaim(increment));
-    RETURN_IF_ERROR(repository_.Remove(increment));
+    if (!WillBeOverwritten(increment)) RETURN_IF_ERROR(repository_.Remove(increment));
     return OutOfRange("another run has begun a new chain");
   }
 
@@ -293,7 +300,8 @@ class BackupRun {
     if (hopeless) {
       absl::Status claim = repository_.CheckClaim(backup);
       if (absl::IsAlreadyExists(claim)) return claim;
-      if (claim.ok()) repository_.Remove(backup).IgnoreError();
+      if (claim.ok() && !(absl::IsOutOfRange(status) && WillBeOverwritten(backup)))
+        repository_.Remove(backup).IgnoreError();
     }
     // Nothing else keeps the versions until the full backup begins.  This hold soon expires.
     if (status.ok() && parent != nullptr && !holds_gc_) return backup;
