@@ -41,12 +41,7 @@ func TestFirstReleasePDLeader(t *testing.T) {
 	unblocked := time.Now()
 	m.Empty(read(), "a running store remembers the keyspace's safe point")
 	m.restartStore()
-	m.poll("the restarted store to apply the unified safe point to the keyspace", func() error {
-		if refusal := read(); !strings.Contains(refusal, "BelowGcSafePoint") {
-			return fmt.Errorf("the read got %q", refusal)
-		}
-		return nil
-	})
+	m.Empty(read(), "so does a restarted one, which has saved it")
 	time.Sleep(time.Until(unblocked.Add(2 * time.Second))) // Four run intervals in which nothing may happen.
 	m.Equal(held, m.unifiedSafePoint(), "the old leader runs no GC")
 
