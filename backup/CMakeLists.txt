@@ -2,7 +2,8 @@ tikv_library(NAME backup COLD PCH proto
   SOURCES port/progress.cc repository/catalog.cc repository/catalog_choice.cc repository/catalog_store.cc
           repository/checksum.cc repository/details.cc repository/handshake.cc repository/log_index.cc
           repository/log_piece.cc repository/log_reader.cc repository/log_store.cc repository/manifest.cc
-          repository/prune.cc repository/repository.cc repository/succession.cc repository/write_once.cc
+          repository/prune.cc repository/removal_notices.cc repository/repository.cc repository/succession.cc
+          repository/write_once.cc
           cluster/cluster_link.cc cluster/collector.cc cluster/history.cc cluster/pd_items.cc cluster/regions.cc
           cluster/restore_claim.cc cluster/restore_state.cc cluster/source_checks.cc settings/access_plan.cc
           settings/access_restorer.cc settings/etcd_keys.cc settings/keyspaces.cc settings/recorded_settings.cc

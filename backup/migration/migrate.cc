@@ -153,7 +153,7 @@ class Migration {
 
   // Writers may have run since an earlier attempt, and raw keys have no versions to show it.
   absl::StatusOr<Manifest> BackUpRaw(const std::string& name) {
-    RETURN_IF_ERROR(repository_.Remove({.cluster_id = from_.id(), .name = name}));
+    RETURN_IF_ERROR(repository_.Delete({.cluster_id = from_.id(), .name = name}));
     BackupOptions options = options_.backup;
     options.kind = BackupOptions::Kind::kFull;
     options.only = kRawPart;

@@ -4,6 +4,7 @@
 #include <absl/functional/function_ref.h>
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "backup/repository/log_index.h"
@@ -101,6 +102,7 @@ struct Catalog {
   std::map<std::string, Manifest> unfinished;
   std::map<std::string, absl::Status> damaged;  // Their manifests cannot be read.
   std::vector<BackupId> marked;                 // Their files have failed a check.
+  std::set<std::string> being_removed;          // Also those of which nothing is left.
   std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
   LogIndex log;
   Succession succession;

@@ -20,7 +20,7 @@ absl::StatusOr<std::vector<Catalog>> LoadCatalogs(Repository* repository,
     }
     ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(id));
     if (!catalog.complete.empty() || !catalog.unfinished.empty() || !catalog.damaged.empty() ||
-        !catalog.abandoned.empty())
+        !catalog.abandoned.empty() || !catalog.being_removed.empty())
       catalogs.push_back(std::move(catalog));
   }
   return catalogs;
@@ -34,7 +34,7 @@ absl::StatusOr<Catalog> ChooseCatalog(Repository* repository, const CatalogChoic
   std::erase_if(catalogs, [&name = choice.name](const Catalog& c) {
     return name.empty() ? c.complete.empty() && c.damaged.empty()
                         : !c.complete.contains(name) && !c.damaged.contains(name) &&
-                              !c.unfinished.contains(name);
+                              !c.unfinished.contains(name) && !c.being_removed.contains(name);
   });
   if (catalogs.empty())
     return NotFound("there is no {}complete backup at {}",

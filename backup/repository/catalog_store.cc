@@ -82,6 +82,8 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
     return absl::OkStatus();
   }));
   RETURN_IF_ERROR(MarkLateManifests(&catalog));
+  // After the manifests: a removal that begins later sees them too.
+  ASSIGN_OR_RETURN(catalog.being_removed, Removals(cluster_id).BackupNames());
   ASSIGN_OR_RETURN(catalog.pins, Pins(cluster_id));
   // Last, so that it knows the generations of all files.
   ASSIGN_OR_RETURN(catalog.succession, ReadSuccession(cluster_id));

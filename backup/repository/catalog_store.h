@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "backup/repository/catalog.h"
+#include "backup/repository/removal_notices.h"
 #include "lib/base/mutex.h"
 #include "lib/env/threads.h"
 #include "lib/objstore/object_store.h"
@@ -55,6 +56,8 @@ class CatalogStore {
   // the backup.
   absl::Status Close(const Manifest& backup);
   absl::StatusOr<bool> IsClosed(const Manifest& backup);
+
+  RemovalNotices Removals(uint64_t cluster_id) { return {&store_, cluster_id}; }
 
   // At least the pieces that end at `ts` or later.  With a `generation`, as if that had never
   // ended, so that a reader stays within one history.

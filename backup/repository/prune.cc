@@ -10,8 +10,11 @@
 namespace tikv::client {
 namespace {
 
+// Whatever has shown no life for this long counts as gone.
+constexpr Duration kRetirement = std::chrono::days(7);
+
 bool IsRetired(uint64_t last_ts, WallTime now) {
-  return std::cmp_less_equal(PhysicalMs(last_ts), (now - std::chrono::days(7)).millis());
+  return std::cmp_less_equal(PhysicalMs(last_ts), (now - kRetirement).millis());
 }
 
 using ClosedBackups = std::map<std::pair<uint64_t, std::string>, Manifest>;
@@ -30,12 +33,11 @@ absl::StatusOr<bool> CloseAll(Repository* repository, const std::vector<const Ma
   return closed->size() > before;
 }
 
-// A long pruning leaves time for a run to start over under the name of an expired backup.
-absl::Status RemoveUnlessReplaced(Repository* repository, const Manifest& backup) {
-  ASSIGN_OR_RETURN(Catalog now, repository->catalog().Load(backup.cluster_id, backup.name));
-  now.complete.merge(now.unfinished);
-  const Manifest* found = now.Find(backup.name);
-  return found != nullptr && found->ts != backup.ts ? absl::OkStatus() : repository->Remove(backup);
+absl::Status CheckGood(Repository* repository, const Catalog& catalog, const Manifest& backup) {
+  if (catalog.IsMarked(backup)) return DataLoss("it is marked as damaged");
+  if (catalog.being_removed.contains(backup.name))
+    return DataLoss("another run has begun to remove it");
+  return repository->CheckPresent(backup);
 }
 
 void ExplainPins(Catalog catalog, const Retention& retention, WallTime now,
@@ -70,8 +72,7 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   std::map<std::string, bool> checked;
   const auto is_intact = [&](const Manifest& backup) {
     if (checked.contains(backup.name)) return checked.at(backup.name);
-    const absl::Status present = catalog->IsMarked(backup) ? DataLoss("it is marked as damaged")
-                                                           : repository->CheckPresent(backup);
+    const absl::Status present = CheckGood(repository, *catalog, backup);
     if (!present.ok())
       progress->Note(
           fmt::format("backup {} does not count as good: {}", backup.name, Message(present)));
@@ -90,16 +91,15 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   // Another run may have removed some before they were closed, which has brought their folders
   // back.
   for (const Manifest* backup : expired) closed.erase({backup->ts, backup->name});
-  for (const auto& [id, backup] : closed) {
-    if (repository->WasRemoved(backup))
-      repository->objects().RemoveFolder(backup.Folder()).IgnoreError();
-  }
+  for (const auto& [id, backup] : closed) repository->RemoveLeftovers(backup).IgnoreError();
+  if (!dry_run && !catalog->being_removed.empty())
+    RETURN_IF_ERROR(
+        repository->catalog().Removals(catalog->cluster_id).WithdrawOlderThan(now - kRetirement));
   std::vector<std::string> names;
   for (const Manifest* backup : expired) {
     const std::string& name = names.emplace_back(backup->name);
     if (!dry_run)
-      RETURN_IF_ERROR(
-          Annotate(RemoveUnlessReplaced(repository, *backup), "cannot remove backup " + name));
+      RETURN_IF_ERROR(Annotate(repository->Remove(*backup), "cannot remove backup " + name));
     catalog->complete.erase(name);
   }
   // Until then, the log's writer knows better how far a standby may be behind.

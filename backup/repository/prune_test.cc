@@ -24,9 +24,9 @@ class PruneTest : public testing::Test {
   }
   ~PruneTest() override { std::filesystem::remove_all(dir_); }
 
-  std::vector<std::string> PruneListing(bool dry_run) {
+  std::vector<std::string> PruneListing(bool dry_run, WallTime now = {}) {
     Progress progress(&PosixThreads().clock(), [](std::string_view) {});
-    return Prune(&repository_, &listing_, {}, WallTime{0}, dry_run, &progress).value();
+    return Prune(&repository_, &listing_, {}, now, dry_run, &progress).value();
   }
   bool OldIsClosed() { return repository_.catalog().IsClosed(old_).value(); }
 
@@ -65,6 +65,17 @@ TEST_F(PruneTest, ADryRunClosesNothingAndARealOneLeavesNothing) {
   listing_ = repository_.catalog().Load(1).value();
   EXPECT_THAT(PruneListing(/*dry_run=*/false), testing::ElementsAre("old"));
   EXPECT_FALSE(std::filesystem::exists(dir_ + "/1/old"));
+}
+
+TEST_F(PruneTest, DoesNotRelyOnABackupThatIsBeingRemovedUntilTheNoticeIsAWeekOld) {
+  ASSERT_TRUE(repository_.catalog().Removals(1).Post(RemovalNotices::NewId("new", {})).ok());
+  for (const int day : {6, 8}) {
+    listing_ = repository_.catalog().Load(1).value();
+    EXPECT_THAT(PruneListing(/*dry_run=*/false, WallTime() + std::chrono::days(day)),
+                testing::IsEmpty());
+  }
+  listing_ = repository_.catalog().Load(1).value();
+  EXPECT_THAT(PruneListing(/*dry_run=*/false), testing::ElementsAre("old"));
 }
 
 }  // namespace

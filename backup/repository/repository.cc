@@ -65,6 +65,11 @@ absl::StatusOr<backup::BackupMeta> DecodeMeta(const std::string& key, std::strin
   return meta;
 }
 
+// Removing backups is the way out of a full disk.
+absl::Status AllowFullDisk(const absl::Status& put) {
+  return absl::IsResourceExhausted(put) ? absl::OkStatus() : put;
+}
+
 }  // namespace
 
 Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
@@ -119,16 +124,21 @@ absl::Status Repository::CheckUncommitted(const Manifest& backup) {
   return absl::IsNotFound(read) ? absl::OkStatus() : read;
 }
 
+absl::Status Repository::CheckNameIsFree(const Manifest& backup) {
+  RETURN_IF_ERROR(catalog_.Removals(backup.cluster_id).CheckNone(backup.name));
+  return CheckUncommitted(backup);
+}
+
 // The latest run wins, so one that resumes a killed run need not wait for a lease to expire.
 absl::Status Repository::Claim(const Manifest& backup) {
   RETURN_IF_ERROR(store_->Put(backup.Folder() + kWriterFile, writer_id_));
-  return CheckUncommitted(backup);
+  return CheckNameIsFree(backup);
 }
 
 absl::Status Repository::ClaimUnused(const Manifest& backup) {
   ASSIGN_OR_RETURN(const bool is_first,
                    PutUnlessTaken(store_.get(), backup.Folder() + kWriterFile, writer_id_));
-  return is_first ? CheckUncommitted(backup)
+  return is_first ? CheckNameIsFree(backup)
                   : AlreadyExists("another run is writing backup {}", backup.name);
 }
 
@@ -214,25 +224,70 @@ absl::Status Repository::Commit(const Manifest& backup) {
 // The run may have stalled for any time between its check of the claim and its put of the manifest.
 absl::Status Repository::ConfirmCommit(const Manifest& backup) {
   ASSIGN_OR_RETURN(const bool closed, catalog_.IsClosed(backup));
+  // Before the claim is read, which a removal that has ended since has taken.
+  const absl::Status no_removal = catalog_.Removals(backup.cluster_id).CheckNone(backup.name);
   if (store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes).value_or("") != writer_id_) {
     const absl::Status present = CheckPresent(backup);
     if (absl::IsDataLoss(present)) {
-      if (catalog_.Read(backup.cluster_id, backup.Id()).ok())
-        store_->Remove(backup.Folder() + kManifestFile).IgnoreError();
+      RemoveWithNotice(
+          backup, [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); },
+          [&] { return store_->Remove(backup.Folder() + kManifestFile); })
+          .IgnoreError();
       return AlreadyExists("another run has removed backup {}", backup.name);
     }
     RETURN_IF_ERROR(present);
   }
-  if (!closed) return absl::OkStatus();
+  if (!closed) return no_removal;
   return AlreadyExists("another run is pruning backup {}, since a later one is complete",
                        backup.name);
 }
 
 absl::Status Repository::Remove(const Manifest& backup) {
-  // Removing backups is the way out of a full disk, and another run may be removing this one.
-  if (absl::Status s = Begin(backup);
-      !s.ok() && !absl::IsResourceExhausted(s) && !absl::IsNotFound(s))
-    return s;
+  const auto check = [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(Catalog now, catalog_.Load(backup.cluster_id, backup.name));
+    now.complete.merge(now.unfinished);
+    const Manifest* found = now.Find(backup.name);
+    const bool is_replaced = found != nullptr && backup.ts != 0 && found->ts != backup.ts;
+    return is_replaced ? AlreadyExists("another backup has the name") : absl::OkStatus();
+  };
+  const absl::Status removed = RemoveWithNotice(backup, check, [&] { return RemoveFiles(backup); });
+  return absl::IsAlreadyExists(removed) ? absl::OkStatus() : removed;
+}
+
+absl::Status Repository::Delete(const Manifest& backup) {
+  RETURN_IF_ERROR(Remove(backup));
+  return catalog_.Removals(backup.cluster_id).WithdrawAllOf(backup.name);
+}
+
+absl::Status Repository::Abandon(const Manifest& backup) {
+  return RemoveWithNotice(
+      backup, [&] { return CheckClaim(backup); }, [&] { return RemoveFiles(backup); });
+}
+
+absl::Status Repository::RemoveLeftovers(const Manifest& backup) {
+  return RemoveWithNotice(
+      backup,
+      [&] { return WasRemoved(backup) ? absl::OkStatus() : AlreadyExists("the name is in use"); },
+      [&] { return store_->RemoveFolder(backup.Folder()); });
+}
+
+absl::Status Repository::RemoveWithNotice(const Manifest& backup, Step check, Step remove) {
+  RETURN_IF_ERROR(check());  // A needless notice would stop the name's new owner.
+  RemovalNotices notices = catalog_.Removals(backup.cluster_id);
+  const RemovalNotices::Id id = RemovalNotices::NewId(backup.name, threads_.clock().Wall());
+  absl::Status status = AllowFullDisk(notices.Post(id));
+  if (status.ok()) status = check();
+  if (status.ok()) {
+    status = remove();
+    if (absl::IsUnavailable(status)) return status;  // A request may still be on its way.
+  }
+  status.Update(notices.Withdraw(id));
+  return status;
+}
+
+absl::Status Repository::RemoveFiles(const Manifest& backup) {
+  // Another run may be removing the folder too.
+  if (absl::Status s = AllowFullDisk(Begin(backup)); !s.ok() && !absl::IsNotFound(s)) return s;
   // A run writes the details, checks its claim, and then puts the manifest.  With the claim and the
   // details going before any data, a manifest that still has its details has all its files.
   RETURN_IF_ERROR(store_->Remove(backup.Folder() + kWriterFile));

@@ -42,7 +42,8 @@ class Repository {
   absl::StatusOr<std::string> Unseal(const Manifest& backup, std::string bytes) const;
 
   // ---- writing, in this order ----
-  // Takes the backup over from any other run that is writing it.  AlreadyExists if it is complete.
+  // Takes the backup over from any other run that is writing it.  AlreadyExists if it is complete,
+  // or being removed.
   absl::Status Claim(const Manifest& backup);
   // The same, but AlreadyExists if another run is writing it.
   absl::Status ClaimUnused(const Manifest& backup);
@@ -65,8 +66,18 @@ class Repository {
   absl::StatusOr<std::string> WriteDetails(const Manifest& backup, const BackupDetails& details);
   // AlreadyExists if another run has completed or removed the backup, or is about to prune it.
   absl::Status Commit(const Manifest& backup);
-  // What an interruption leaves counts as unfinished.
+
+  // ---- removing; however long it stalls, it takes no later backup that was reported complete ----
+  // Does nothing if the name has passed to another backup.  What an interruption leaves counts as
+  // unfinished, and the name stays taken.
   absl::Status Remove(const Manifest& backup);
+  // For a user who wants the name back: also clears what interrupted removals have left.  Without a
+  // timestamp in `backup`, removes whichever has the name.
+  absl::Status Delete(const Manifest& backup);
+  // Removes a backup that this run is writing.  Fails as CheckClaim does.
+  absl::Status Abandon(const Manifest& backup);
+  // Removes what was written to the folder after its removal, if it WasRemoved.
+  absl::Status RemoveLeftovers(const Manifest& backup);
 
   // ---- reading; DataLoss names the file that is missing, truncated or altered ----
   absl::StatusOr<backup::BackupMeta> ReadMeta(const Manifest& backup, const std::string& part);
@@ -84,6 +95,12 @@ class Repository {
   absl::Status CheckKey(const Manifest& backup) const;
 
  private:
+  using Step = absl::FunctionRef<absl::Status()>;
+
+  // Runs `remove` unless `check` fails, with a notice up for both.
+  absl::Status RemoveWithNotice(const Manifest& backup, Step check, Step remove);
+  absl::Status RemoveFiles(const Manifest& backup);
+  absl::Status CheckNameIsFree(const Manifest& backup);
   absl::Status CheckUncommitted(const Manifest& backup);
   absl::Status ConfirmCommit(const Manifest& backup);
   absl::Status CheckSize(const std::string& path, uint64_t expected);

@@ -42,6 +42,7 @@ class BackupRun {
       if (!options_.once)
         return AlreadyExists("backup {} exists already: another run has completed it as of {}",
                              name, TimeText(done->ts));
+      RETURN_IF_ERROR(catalog_.Removals(tenure_.folder).CheckNone(name));
       absl::Status present = CheckParent(&catalog_, *done);
       if (present.ok()) present = repository_.CheckPresent(*done);
       if (absl::IsDataLoss(present) || absl::IsUnavailable(present))
@@ -256,21 +257,13 @@ class BackupRun {
     return Finish(backup, parent);
   }
 
-  // After an increment that cannot go on, this run starts over under the same name.  It must not
-  // remove the folder in between: a removal that stalls could hit another run's backup of that
-  // name.
-  bool WillBeOverwritten(const Manifest& backup) const {
-    return backup.incremental() && backup.name == options_.name && kind_ != Kind::kMigration;
-  }
-
   // A run that begins a chain prunes the old one, unless it sees an increment under way there.  If
   // it has closed the parent already, it may have looked too early to see this one.
   absl::Status GiveWayToNewChain(const Manifest& increment, const Manifest& parent) {
     ASSIGN_OR_RETURN(const bool closed, catalog_.IsClosed(parent));
     ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
     if (!closed && backups[kTxnPart].BaseId() == increment.base) return absl::OkStatus();
-    RETURN_IF_ERROR(repository_.CheckClaim(increment));
-    if (!WillBeOverwritten(increment)) RETURN_IF_ERROR(repository_.Remove(increment));
+    RETURN_IF_ERROR(repository_.Abandon(increment));
     return OutOfRange("another run has begun a new chain");
   }
 
@@ -289,7 +282,7 @@ class BackupRun {
     if (status.ok() && replaced) PrepareNextIncrement(backup, *replaced);
     if (!status.ok() && !absl::IsUnavailable(status) && repository_.WasRemoved(backup)) {
       // No pruning would find what this run has written since.
-      repository_.objects().RemoveFolder(backup.Folder()).IgnoreError();
+      repository_.RemoveLeftovers(backup).IgnoreError();
       writer.ReleaseGc();
       return AlreadyExists("another run has removed backup {}", backup.name);
     }
@@ -298,10 +291,8 @@ class BackupRun {
     const bool hopeless = absl::IsOutOfRange(status) || absl::IsDataLoss(status) ||
                           (absl::IsFailedPrecondition(status) && !writer.has_files());
     if (hopeless) {
-      absl::Status claim = repository_.CheckClaim(backup);
-      if (absl::IsAlreadyExists(claim)) return claim;
-      if (claim.ok() && !(absl::IsOutOfRange(status) && WillBeOverwritten(backup)))
-        repository_.Remove(backup).IgnoreError();
+      absl::Status abandoned = repository_.Abandon(backup);
+      if (absl::IsAlreadyExists(abandoned)) return abandoned;
     }
     // Nothing else keeps the versions until the full backup begins.  This hold soon expires.
     if (status.ok() && parent != nullptr && !holds_gc_) return backup;
@@ -375,8 +366,10 @@ absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cl
                                         Progress* progress) {
   ASSIGN_OR_RETURN(const Tenure tenure, FindTenure(cluster, repository));
   ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(tenure.folder, name));
+  ASSIGN_OR_RETURN(const auto being_removed,
+                   repository->catalog().Removals(tenure.folder).BackupNames());
   const bool usable =
-      named.complete.empty() && named.damaged.empty() &&
+      named.complete.empty() && named.damaged.empty() && !being_removed.contains(name) &&
       (named.unfinished.empty() || repository->CheckKey(named.unfinished.at(name)).ok());
   options.name = usable ? name : "";
   return CreateBackup(cluster, repository, options, progress);

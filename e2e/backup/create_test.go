@@ -210,6 +210,20 @@ func TestOnceDoesNotAcceptAnIncrementWithoutItsParent(t *testing.T) {
 	s.refuses("backup parent is missing", "backup", "create", url, "--name=child", "--incremental", "--once")
 }
 
+func TestAnInterruptedRemovalKeepsTheNameUntilDelete(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "k", "v")
+	cluster := s.backUp(url, "--name=nightly").Cluster
+	s.ctl("backup", "delete", url, "--name=nightly")
+	// What a run leaves that stops just before its last request.
+	must(t, os.WriteFile(filepath.Join(url, cluster, ".removals", "1.00-nightly"), nil, 0o644))
+	s.refuses("another run is removing backup nightly", "backup", "create", url, "--name=nightly")
+	s.ctl("backup", "delete", url, "--name=nightly")
+	s.backUp(url, "--name=nightly")
+}
+
 func TestFailedPruneIsOnlyAWarning(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()

@@ -232,7 +232,7 @@ absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCo
   doomed.push_back(complete != nullptr ? complete : &incomplete);
   std::vector<std::string> removed;
   for (const Manifest* backup : doomed) {
-    if (!command.dry_run) RETURN_IF_ERROR(work.repository->Remove(*backup));
+    if (!command.dry_run) RETURN_IF_ERROR(work.repository->Delete(*backup));
     removed.push_back(backup->name);
   }
   if (kept == 0 && catalog.log.End() != 0 &&

@@ -67,6 +67,7 @@ class DrillStorm {
         return WakeStalledRuns();
       case 15:
       case 16:
+        if (random_.OneIn(5)) return RemoveLate();
         return random_.OneIn(2) ? RaceBackups() : CommitLate();
       case 17:
         return CancelPromotion();
@@ -237,6 +238,25 @@ class DrillStorm {
     deployment_.CheckRetention();
     other.Resume();
     other.Wait().IgnoreError();
+    deployment_.CheckRetention();
+  }
+
+  // A run stalls while it removes a backup, and another one uses that backup's name again.
+  void RemoveLate() {
+    using Kind = client::BackupOptions::Kind;
+    Site& site = deployment_.Primary();
+    const std::string name = fmt::format("job-{}", random_.Next());
+    Program& first = deployment_.BackUp(site, Kind::kFull, name);
+    if (random_.OneIn(2) && first.StallAt({1, "details"})) first.Kill();
+    first.Wait().IgnoreError();
+    Program& late = deployment_.BackUp(site, Kind::kNewChain);
+    // The file of a removal's notice has the backup's name.
+    if (late.StallAt({1, name}) && !random_.OneIn(3))
+      Stall(late, {"writer remove", "manifest.json remove"});
+    if (random_.OneIn(2)) deployment_.BackUp(site, Kind::kNewChain).StallAt({});
+    deployment_.BackUp(site, Kind::kFull, name).StallAt({});
+    late.Resume();
+    late.Wait().IgnoreError();
     deployment_.CheckRetention();
   }
 
