@@ -1,6 +1,6 @@
 tikv_library(NAME backup COLD PCH proto
   SOURCES port/progress.cc repository/catalog.cc repository/catalog_choice.cc repository/catalog_store.cc
-          repository/checksum.cc repository/details.cc repository/handshake.cc repository/log_index.cc
+          repository/checksum.cc repository/deletion.cc repository/details.cc repository/handshake.cc repository/log_index.cc
           repository/log_piece.cc repository/log_reader.cc repository/log_store.cc repository/manifest.cc
           repository/prune.cc repository/removal_notices.cc repository/repository.cc repository/succession.cc
           repository/write_once.cc
@@ -16,7 +16,7 @@ tikv_library(NAME backup COLD PCH proto
   DEPS client client_admin lib_build_info lib_config lib_objstore)
 target_link_libraries(backup PRIVATE LibLZMA::LibLZMA zstd)
 tikv_test(NAME backup_test PCH proto
-  SOURCES repository/catalog_test.cc repository/checksum_test.cc repository/log_index_test.cc
+  SOURCES repository/catalog_test.cc repository/checksum_test.cc repository/deletion_test.cc repository/log_index_test.cc
           repository/log_piece_test.cc repository/log_store_test.cc repository/prune_test.cc
           repository/repository_test.cc repository/succession_test.cc
           cluster/restore_state_test.cc settings/access_plan_test.cc settings/keyspaces_test.cc

@@ -4,6 +4,7 @@
 #include "backup/cluster/history.h"
 #include "backup/cluster/source_checks.h"
 #include "backup/migration/repair.h"
+#include "backup/repository/deletion.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
 #include "backup/settings/settings.h"
@@ -153,7 +154,10 @@ class Migration {
 
   // Writers may have run since an earlier attempt, and raw keys have no versions to show it.
   absl::StatusOr<Manifest> BackUpRaw(const std::string& name) {
-    RETURN_IF_ERROR(repository_.Delete({.cluster_id = from_.id(), .name = name}));
+    ASSIGN_OR_RETURN(const Catalog catalog, repository_.catalog().Load(from_.id()));
+    RETURN_IF_ERROR(
+        DeleteBackup(&repository_, catalog, {.name = name, .forget_removal = true}, &progress_)
+            .status());
     BackupOptions options = options_.backup;
     options.kind = BackupOptions::Kind::kFull;
     options.only = kRawPart;

@@ -21,11 +21,11 @@ RemovalNotices::Id RemovalNotices::NewId(const std::string& backup_name, WallTim
   return fmt::format("{}.{}-{}", now.millis(), Hex(encryption::SecureRandom(8)), backup_name);
 }
 
-absl::Status RemovalNotices::Post(const Id& id) {
-  // Credentials that allow no deletions would leave the notice there for good.
-  RETURN_IF_ERROR(Withdraw("probe"));
-  return store_.Put(folder_ + "/" + id, "");
+absl::Status RemovalNotices::CheckCanWithdraw() {
+  return Annotate(Withdraw("probe"), "a test of whether files can be deleted has failed");
 }
+
+absl::Status RemovalNotices::Post(const Id& id) { return store_.Put(folder_ + "/" + id, ""); }
 
 absl::Status RemovalNotices::Withdraw(const Id& id) { return store_.Remove(folder_ + "/" + id); }
 
@@ -40,8 +40,8 @@ absl::Status RemovalNotices::CheckNone(const std::string& backup_name) {
   ASSIGN_OR_RETURN(const std::set<std::string> names, BackupNames());
   if (!names.contains(backup_name)) return absl::OkStatus();
   return AlreadyExists(
-      "another run is removing backup {0}; if that run is gone, finish its work with `tikv-ctl "
-      "backup delete` and --name {0}",
+      "another run is removing backup {0}; if that run is gone, run `tikv-ctl backup delete` with "
+      "--name {0} --forget-removal",
       backup_name);
 }
 

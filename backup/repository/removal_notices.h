@@ -26,6 +26,8 @@ class RemovalNotices {
 
   // No two are alike.
   static Id NewId(const std::string& backup_name, WallTime now);
+  // Credentials that allow no deletions would leave a notice there for good.
+  absl::Status CheckCanWithdraw();
   absl::Status Post(const Id& id);
   absl::Status Withdraw(const Id& id);
 

@@ -229,8 +229,8 @@ absl::Status Repository::ConfirmCommit(const Manifest& backup) {
   if (store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes).value_or("") != writer_id_) {
     const absl::Status present = CheckPresent(backup);
     if (absl::IsDataLoss(present)) {
-      RemoveWithNotice(
-          backup, [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); },
+      WithNotices(
+          {&backup, 1}, [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); },
           [&] { return store_->Remove(backup.Folder() + kManifestFile); })
           .IgnoreError();
       return AlreadyExists("another run has removed backup {}", backup.name);
@@ -243,45 +243,52 @@ absl::Status Repository::ConfirmCommit(const Manifest& backup) {
 }
 
 absl::Status Repository::Remove(const Manifest& backup) {
-  const auto check = [&]() -> absl::Status {
+  const absl::Status removed = RemoveAll({&backup, 1}, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(Catalog now, catalog_.Load(backup.cluster_id, backup.name));
     now.complete.merge(now.unfinished);
     const Manifest* found = now.Find(backup.name);
-    const bool is_replaced = found != nullptr && backup.ts != 0 && found->ts != backup.ts;
+    const bool is_replaced = found != nullptr && found->ts != backup.ts;
     return is_replaced ? AlreadyExists("another backup has the name") : absl::OkStatus();
-  };
-  const absl::Status removed = RemoveWithNotice(backup, check, [&] { return RemoveFiles(backup); });
+  });
   return absl::IsAlreadyExists(removed) ? absl::OkStatus() : removed;
 }
 
-absl::Status Repository::Delete(const Manifest& backup) {
-  RETURN_IF_ERROR(Remove(backup));
-  return catalog_.Removals(backup.cluster_id).WithdrawAllOf(backup.name);
+absl::Status Repository::RemoveAll(std::span<const Manifest> backups, Step check) {
+  return WithNotices(backups, check, [&]() -> absl::Status {
+    for (const Manifest& backup : backups) RETURN_IF_ERROR(RemoveFiles(backup));
+    return absl::OkStatus();
+  });
 }
 
 absl::Status Repository::Abandon(const Manifest& backup) {
-  return RemoveWithNotice(
-      backup, [&] { return CheckClaim(backup); }, [&] { return RemoveFiles(backup); });
+  return RemoveAll({&backup, 1}, [&] { return CheckClaim(backup); });
 }
 
 absl::Status Repository::RemoveLeftovers(const Manifest& backup) {
-  return RemoveWithNotice(
-      backup,
+  return WithNotices(
+      {&backup, 1},
       [&] { return WasRemoved(backup) ? absl::OkStatus() : AlreadyExists("the name is in use"); },
       [&] { return store_->RemoveFolder(backup.Folder()); });
 }
 
-absl::Status Repository::RemoveWithNotice(const Manifest& backup, Step check, Step remove) {
+absl::Status Repository::WithNotices(std::span<const Manifest> backups, Step check, Step remove) {
   RETURN_IF_ERROR(check());  // A needless notice would stop the name's new owner.
-  RemovalNotices notices = catalog_.Removals(backup.cluster_id);
-  const RemovalNotices::Id id = RemovalNotices::NewId(backup.name, threads_.clock().Wall());
-  absl::Status status = AllowFullDisk(notices.Post(id));
+  RemovalNotices notices = catalog_.Removals(backups.front().cluster_id);
+  RETURN_IF_ERROR(notices.CheckCanWithdraw());
+  std::vector<RemovalNotices::Id> ids;
+  absl::Status status;
+  for (size_t i = 0; i < backups.size() && status.ok(); ++i) {
+    ids.push_back(RemovalNotices::NewId(backups[i].name, threads_.clock().Wall()));
+    status = AllowFullDisk(notices.Post(ids.back()));
+  }
   if (status.ok()) status = check();
   if (status.ok()) {
     status = remove();
     if (absl::IsUnavailable(status)) return status;  // A request may still be on its way.
   }
-  status.Update(notices.Withdraw(id));
+  for (const RemovalNotices::Id& id : ids) {
+    if (const absl::Status s = notices.Withdraw(id); !s.ok()) return status.ok() ? s : status;
+  }
   return status;
 }
 

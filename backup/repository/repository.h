@@ -1,6 +1,8 @@
 // Repository: the backups at one location.
 #pragma once
 
+#include <span>
+
 #include "backup/port/progress.h"
 #include "backup/repository/catalog_store.h"
 #include "backup/repository/details.h"
@@ -71,9 +73,9 @@ class Repository {
   // Does nothing if the name has passed to another backup.  What an interruption leaves counts as
   // unfinished, and the name stays taken.
   absl::Status Remove(const Manifest& backup);
-  // For a user who wants the name back: also clears what interrupted removals have left.  Without a
-  // timestamp in `backup`, removes whichever has the name.
-  absl::Status Delete(const Manifest& backup);
+  using Step = absl::FunctionRef<absl::Status()>;
+  // In this order, unless `check` fails once all have their notices.  REQUIRES: one cluster's.
+  absl::Status RemoveAll(std::span<const Manifest> backups, Step check);
   // Removes a backup that this run is writing.  Fails as CheckClaim does.
   absl::Status Abandon(const Manifest& backup);
   // Removes what was written to the folder after its removal, if it WasRemoved.
@@ -95,10 +97,8 @@ class Repository {
   absl::Status CheckKey(const Manifest& backup) const;
 
  private:
-  using Step = absl::FunctionRef<absl::Status()>;
-
-  // Runs `remove` unless `check` fails, with a notice up for both.
-  absl::Status RemoveWithNotice(const Manifest& backup, Step check, Step remove);
+  // Runs `remove` unless `check` fails, with notices up for both.
+  absl::Status WithNotices(std::span<const Manifest> backups, Step check, Step remove);
   absl::Status RemoveFiles(const Manifest& backup);
   absl::Status CheckNameIsFree(const Manifest& backup);
   absl::Status CheckUncommitted(const Manifest& backup);

@@ -153,12 +153,10 @@ TEST_F(RemovalTest, ACommitMeanwhileDoesNotReportSuccess) {
   EXPECT_TRUE(absl::IsAlreadyExists(committed));
 }
 
-TEST_F(RemovalTest, AfterAnInterruptionDeleteFreesTheName) {
+TEST_F(RemovalTest, AnInterruptionLeavesTheNameTaken) {
   BeforeRemoving(kManifestFile, [] { return absl::UnavailableError("no answer"); });
   ASSERT_TRUE(absl::IsUnavailable(run_.Abandon(backup_)));
   EXPECT_TRUE(absl::IsAlreadyExists(other_.Claim(next_)));
-  ASSERT_TRUE(other_.Delete({.cluster_id = 1, .name = "job"}).ok());
-  EXPECT_TRUE(other_.Claim(next_).ok());
 }
 
 TEST_F(RemovalTest, CredentialsThatCannotDeleteBlockNoName) {

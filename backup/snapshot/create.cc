@@ -38,11 +38,11 @@ class BackupRun {
     if (name.empty()) return Start();
     RETURN_IF_ERROR(CheckBackupName(name));
     ASSIGN_OR_RETURN(const Catalog named, catalog_.Load(tenure_.folder, name));
+    RETURN_IF_ERROR(catalog_.Removals(tenure_.folder).CheckNone(name));
     if (const Manifest* done = named.Find(name)) {
       if (!options_.once)
         return AlreadyExists("backup {} exists already: another run has completed it as of {}",
                              name, TimeText(done->ts));
-      RETURN_IF_ERROR(catalog_.Removals(tenure_.folder).CheckNone(name));
       absl::Status present = CheckParent(&catalog_, *done);
       if (present.ok()) present = repository_.CheckPresent(*done);
       if (absl::IsDataLoss(present) || absl::IsUnavailable(present))
@@ -207,6 +207,7 @@ class BackupRun {
     increment.base = parent.BaseId();
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
+    RETURN_IF_ERROR(AsEndOfChain(CheckParent(&catalog_, increment)));
     ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(&repository_, parent));
     if (!WantsFullBackup() && parent.key_check == full.key_check) return Write(increment, &parent);
     increment.name = TimeName(full.ts) + "-increment";
@@ -274,10 +275,13 @@ class BackupRun {
     std::optional<Manifest> replaced;
     if (status.ok()) status = Commit(backup, parent, &replaced);
     // `backup delete` does not wait for a running increment.
-    if (status.ok() && absl::IsDataLoss(CheckParent(&catalog_, backup))) {
-      writer.ReleaseGc();
-      RETURN_IF_ERROR(repository_.Remove(backup));
-      return OutOfRange("another run has removed backup {}", backup.parent);
+    if (status.ok()) {
+      status = CheckParent(&catalog_, backup);
+      if (absl::IsDataLoss(status)) {
+        writer.ReleaseGc();
+        RETURN_IF_ERROR(repository_.Remove(backup));
+        return OutOfRange("another run has removed backup {}, or is about to", backup.parent);
+      }
     }
     if (status.ok() && replaced) PrepareNextIncrement(backup, *replaced);
     if (!status.ok() && !absl::IsUnavailable(status) && repository_.WasRemoved(backup)) {

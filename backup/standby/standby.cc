@@ -123,8 +123,10 @@ class Follower {
     if (catalog.succession.Primary(catalog.cluster_id) == cluster_.id())
       return InvalidArgument("these are this cluster's own backups; --pd must name the standby");
     if (catalog.log.End() == 0)
-      return FailedPrecondition("{} has no log of cluster {}: run `tikv-ctl backup follow` there",
-                                repository_.Url(), catalog.cluster_id);
+      return FailedPrecondition(
+          "{} has no log of cluster {}: run `tikv-ctl backup follow` there, and allow it a few "
+          "seconds for its first piece",
+          repository_.Url(), catalog.cluster_id);
     RestoreOptions options{.request = repository_.Url(),
                            .rate_limit = options_.rate_limit,
                            .standby = true,

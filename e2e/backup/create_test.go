@@ -210,7 +210,7 @@ func TestOnceDoesNotAcceptAnIncrementWithoutItsParent(t *testing.T) {
 	s.refuses("backup parent is missing", "backup", "create", url, "--name=child", "--incremental", "--once")
 }
 
-func TestAnInterruptedRemovalKeepsTheNameUntilDelete(t *testing.T) {
+func TestAnInterruptedRemovalKeepsTheName(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
 	s := single(t, allow(url))
@@ -220,8 +220,24 @@ func TestAnInterruptedRemovalKeepsTheNameUntilDelete(t *testing.T) {
 	// What a run leaves that stops just before its last request.
 	must(t, os.WriteFile(filepath.Join(url, cluster, ".removals", "1.00-nightly"), nil, 0o644))
 	s.refuses("another run is removing backup nightly", "backup", "create", url, "--name=nightly")
-	s.ctl("backup", "delete", url, "--name=nightly")
+	contains(t, s.ctl("backup", "list", url), "being removed")
+	contains(t, s.allOutput("backup", "delete", url, "--name=nightly"), "the name is not free yet")
+	s.ctl("backup", "delete", url, "--name=nightly", "--forget-removal")
 	s.backUp(url, "--name=nightly")
+}
+
+func TestNoIncrementBuildsOnABackupThatIsBeingRemoved(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "k", "v")
+	notices := filepath.Join(url, s.backUp(url, "--name=parent", "--incremental").Cluster, ".removals")
+	must(t, os.Mkdir(notices, 0o755))
+	must(t, os.WriteFile(filepath.Join(notices, "1.00-parent"), nil, 0o644))
+	contains(t, s.allOutput("backup", "create", url, "--name=next", "--incremental"),
+		"making a full backup: another run is removing backup parent")
+	s.ctl("backup", "delete", url, "--name=parent")
+	s.ctl("backup", "verify", url, "--name=next")
 }
 
 func TestFailedPruneIsOnlyAWarning(t *testing.T) {

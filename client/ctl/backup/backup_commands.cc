@@ -1,6 +1,7 @@
 // tikv-ctl backup.
 #include <fmt/format.h>
 
+#include "backup/repository/deletion.h"
 #include "backup/repository/log_reader.h"
 #include "backup/repository/prune.h"
 #include "client/ctl/backup/workspace.h"
@@ -12,6 +13,8 @@ namespace tikv::client {
 namespace {
 
 using Json = nlohmann::json;
+
+constexpr char kBeingRemoved[] = "being removed";
 
 // nullopt: everything is kept.
 absl::StatusOr<std::optional<Retention>> RetentionOf(const BackupCommand& command) {
@@ -49,6 +52,7 @@ std::string StateOf(const Catalog& catalog, const Manifest& backup) {
   for (const Manifest* link : *chain) {
     if (catalog.IsMarked(*link))
       return fmt::format("damaged: backup {} has failed a check", link->name);
+    if (catalog.being_removed.contains(link->name)) return kBeingRemoved;
   }
   return "complete";
 }
@@ -61,8 +65,14 @@ void ListCatalog(const Catalog& catalog, Json* backups, Json* windows) {
   }
   for (const auto& [name, backup] : catalog.abandoned)
     backups->emplace_back(SummaryOf(backup))["state"] = "superseded by a promotion";
-  for (const auto& [name, backup] : catalog.unfinished)
-    backups->emplace_back(SummaryOf(backup))["state"] = "unfinished";
+  for (const auto& [name, backup] : catalog.unfinished) {
+    if (!catalog.being_removed.contains(name))
+      backups->emplace_back(SummaryOf(backup))["state"] = "unfinished";
+  }
+  for (const std::string& name : catalog.being_removed) {
+    if (!catalog.complete.contains(name))
+      backups->push_back({{"cluster_id", id}, {"name", name}, {"state", kBeingRemoved}});
+  }
   for (const auto& [name, why] : catalog.damaged)
     backups->push_back(
         {{"cluster_id", id}, {"name", name}, {"state", fmt::format("damaged: {}", Message(why))}});
@@ -222,19 +232,14 @@ absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCo
   Workspace work;
   RETURN_IF_ERROR(work.Open(command));
   ASSIGN_OR_RETURN(const Catalog catalog, work.OneCatalog(command));
-  std::vector<const Manifest*> doomed = catalog.Descendants(command.name);
-  if (!doomed.empty() && !command.with_increments)
-    return FailedPrecondition("{} increments need backup {}; --with-increments deletes them too",
-                              doomed.size(), command.name);
-  const Manifest incomplete{.cluster_id = catalog.cluster_id, .name = command.name};
-  const Manifest* complete = catalog.Find(command.name);
-  const size_t kept = catalog.complete.size() - doomed.size() - (complete != nullptr ? 1 : 0);
-  doomed.push_back(complete != nullptr ? complete : &incomplete);
-  std::vector<std::string> removed;
-  for (const Manifest* backup : doomed) {
-    if (!command.dry_run) RETURN_IF_ERROR(work.repository->Delete(*backup));
-    removed.push_back(backup->name);
-  }
+  const Deletion deletion{.name = command.name,
+                          .with_increments = command.with_increments,
+                          .forget_removal = command.forget_removal,
+                          .dry_run = command.dry_run};
+  ASSIGN_OR_RETURN(const std::vector<std::string> removed,
+                   DeleteBackup(&*work.repository, catalog, deletion, &work.progress));
+  size_t kept = catalog.complete.size();
+  for (const std::string& name : removed) kept -= catalog.complete.count(name);
   if (kept == 0 && catalog.log.End() != 0 &&
       catalog.damaged.size() == catalog.damaged.count(command.name))
     work.progress.Note("the backup log goes too, since no backup is left that it could continue");

@@ -42,6 +42,7 @@ struct BackupCommand {
 
   std::string forget_standby;    // prune
   bool with_increments = false;  // delete
+  bool forget_removal = false;   // delete
 
   // follow
   std::string interval = "2s";

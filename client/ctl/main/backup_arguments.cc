@@ -124,6 +124,9 @@ void AddDelete(CLI::App* group, Common* common, absl::Status* result) {
   v.AddUrl();
   v.app->add_option("--name", v.c->name, "The backup")->required();
   v.app->add_flag("--with-increments", v.c->with_increments, "Also those that build on it");
+  v.app->add_flag(
+      "--forget-removal", v.c->forget_removal,
+      "Free the name although another run has begun to remove it; that run must be gone");
   v.app->add_flag("--dry-run", v.c->dry_run, "Only show what would be removed");
   v.AddClusterId();
   v.AddRetry("5s");

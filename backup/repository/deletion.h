@@ -1,0 +1,22 @@
+// Deleting a backup by its name.  Calls block.
+#pragma once
+
+#include "backup/repository/repository.h"
+
+namespace tikv::client {
+
+struct Deletion {
+  std::string name;
+  bool with_increments = false;
+  bool forget_removal = false;  // Other runs that have begun to remove these backups are gone.
+  bool dry_run = false;
+};
+
+// Removes what has the name in `catalog`, be it complete, unfinished or damaged, and returns the
+// names that go.  Aborted, and nothing is removed, if the name has passed to another backup since
+// the catalog was loaded, or another increment has been built on it.
+absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
+                                                      const Catalog& catalog,
+                                                      const Deletion& deletion, Progress* progress);
+
+}  // namespace tikv::client
