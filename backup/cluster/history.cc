@@ -120,7 +120,8 @@ absl::Status BackupRegistry::Check(const Manifest& backup) {
                    cluster_.items().Read(folder_ + RecordName(backup.ts)));
   if (!record.empty()) return absl::OkStatus();
   return OutOfRange(
-      "PD has no record of backup {} at this location, as after a rollback of volumes",
+      "PD has no record of backup {} at this location, as after a rollback of volumes or the "
+      "deletion of later backups",
       backup.name);
 }
 

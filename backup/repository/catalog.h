@@ -4,7 +4,6 @@
 #include <absl/functional/function_ref.h>
 
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "backup/repository/log_index.h"
@@ -102,12 +101,13 @@ struct Catalog {
   std::map<std::string, Manifest> unfinished;
   std::map<std::string, absl::Status> damaged;  // Their manifests cannot be read.
   std::vector<BackupId> marked;                 // Their files have failed a check.
-  std::set<std::string> being_removed;          // Also those of which nothing is left.
   std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
   LogIndex log;
   Succession succession;
   std::map<std::string, Manifest> abandoned;  // Complete, but the succession does not include them.
   std::vector<StandbyPin> pins;
+  // As RemovalNotices lists them, so also those of which nothing else is left.
+  std::multimap<std::string, std::string> being_removed;
 
  private:
   absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,

@@ -83,7 +83,7 @@ absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
   }));
   RETURN_IF_ERROR(MarkLateManifests(&catalog));
   // After the manifests: a removal that begins later sees them too.
-  ASSIGN_OR_RETURN(catalog.being_removed, Removals(cluster_id).BackupNames());
+  ASSIGN_OR_RETURN(catalog.being_removed, Removals(cluster_id).List());
   ASSIGN_OR_RETURN(catalog.pins, Pins(cluster_id));
   // Last, so that it knows the generations of all files.
   ASSIGN_OR_RETURN(catalog.succession, ReadSuccession(cluster_id));
@@ -222,9 +222,20 @@ absl::Status CatalogStore::Unmark(const Manifest& backup) {
 absl::Status CatalogStore::CheckChainStands(const Manifest& last) {
   if (last.ts == 0) return DataLoss("there is no backup");
   const BackupId base = last.BaseId();
+  const auto may_be_link = [&](const BackupId& id) {
+    return id == base || (id.ts > base.ts && id.ts <= last.ts);
+  };
+  // Notices come first, since a deletion marks the increments that it orphans while they are up.
+  ASSIGN_OR_RETURN(const auto notices, Removals(last.cluster_id).List());
+  for (const auto& [name, removal] : notices) {
+    ASSIGN_OR_RETURN(const Catalog one, Load(last.cluster_id, name));
+    const Manifest* backup = one.Find(name);
+    if (backup != nullptr && may_be_link(backup->Id()) && backup->BaseId() == base)
+      return DataLoss("another run is removing backup {}", name);
+  }
   ASSIGN_OR_RETURN(const std::vector<BackupId> marked, Marked(last.cluster_id));
   for (const BackupId& id : marked) {
-    if (id != base && (id.ts <= base.ts || id.ts > last.ts)) continue;
+    if (!may_be_link(id)) continue;
     const absl::StatusOr<Manifest> backup = Read(last.cluster_id, id);
     if (!backup.ok() && !absl::IsDataLoss(backup.status())) return backup.status();
     if (!backup.ok() || backup->BaseId() == base) return DataLoss("backup {} is damaged", id.name);

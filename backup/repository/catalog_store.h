@@ -49,7 +49,8 @@ class CatalogStore {
   absl::StatusOr<std::vector<BackupId>> Marked(uint64_t cluster_id);
   absl::Status Mark(const Manifest& backup, const absl::Status& why);
   absl::Status Unmark(const Manifest& backup);
-  // DataLoss if `last` is empty, its full backup is gone, or a backup of its chain is marked.
+  // DataLoss if `last` is empty, its full backup is gone, or a backup of its chain is marked or
+  // being removed.
   absl::Status CheckChainStands(const Manifest& last);
 
   // Keeps new increments from building on a backup that is about to be pruned.  The mark goes with

@@ -1,5 +1,6 @@
 #include "backup/repository/deletion.h"
 
+#include <algorithm>
 #include <set>
 
 #include "lib/base/status.h"
@@ -19,10 +20,10 @@ absl::Status MadeMeanwhile(const std::string& name) {
   return Aborted("nothing is deleted, because another run has made backup {} meanwhile", name);
 }
 
-// An increment commits first, and then looks for its parent's notice.  So either it gives way, or
-// a listing after the notices has it.
-absl::Status CheckNothingNew(Repository* repository, const std::vector<Manifest>& doomed) {
-  ASSIGN_OR_RETURN(const Catalog now, repository->catalog().Load(doomed.back().cluster_id));
+// An increment shows itself first, and then looks for notices.  So either it gives way, or a
+// listing after the notices has it.
+absl::Status PrepareRemoval(CatalogStore* store, const std::vector<Manifest>& doomed) {
+  ASSIGN_OR_RETURN(const Catalog now, store->Load(doomed.back().cluster_id));
   std::set<std::string> names;
   for (const Manifest& backup : doomed) {
     const uint64_t ts = Named(now, backup.name).ts;
@@ -32,6 +33,42 @@ absl::Status CheckNothingNew(Repository* repository, const std::vector<Manifest>
   for (const Manifest* increment : now.Descendants(doomed.back().name)) {
     if (!names.contains(increment->name)) return MadeMeanwhile(increment->name);
   }
+  // One that is under way may commit, and die before it can take that back.
+  for (const auto& [name, backup] : now.unfinished) {
+    if (!names.contains(backup.parent)) continue;
+    const absl::Status marked = store->Mark(backup, DataLoss("its parent was deleted"));
+    if (!absl::IsResourceExhausted(marked)) RETURN_IF_ERROR(marked);
+  }
+  return absl::OkStatus();
+}
+
+// Only those in `catalog`: the user knows nothing of later ones.
+absl::Status ForgetRemovals(RemovalNotices* notices, const Catalog& catalog,
+                            const std::vector<std::string>& names) {
+  std::set<std::string> removals;
+  for (const auto& [name, removal] : catalog.being_removed) {
+    if (std::ranges::count(names, name) > 0) removals.insert(removal);
+  }
+  for (const auto& [name, removal] : catalog.being_removed) {
+    if (removals.contains(removal)) RETURN_IF_ERROR(notices->Withdraw(name, removal));
+  }
+  return absl::OkStatus();
+}
+
+struct Tree {
+  std::vector<std::string> files;    // A folder's own come before those further down.
+  std::vector<std::string> folders;  // Each before its parent.
+};
+
+absl::Status ListTree(objstore::ObjectStore* store, const std::string& folder, Tree* tree) {
+  ASSIGN_OR_RETURN(const auto entries, store->List(folder));
+  for (const objstore::Entry& entry : entries) {
+    if (!entry.is_folder) tree->files.push_back(folder + "/" + entry.name);
+  }
+  for (const objstore::Entry& entry : entries) {
+    if (entry.is_folder) RETURN_IF_ERROR(ListTree(store, folder + "/" + entry.name, tree));
+  }
+  tree->folders.push_back(folder);
   return absl::OkStatus();
 }
 
@@ -51,18 +88,28 @@ absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
   for (const Manifest& backup : doomed) names.push_back(backup.name);
   if (deletion.dry_run) return names;
 
-  RETURN_IF_ERROR(
-      repository->RemoveAll(doomed, [&] { return CheckNothingNew(repository, doomed); }));
-  RemovalNotices notices = repository->catalog().Removals(catalog.cluster_id);
+  CatalogStore& store = repository->catalog();
+  RETURN_IF_ERROR(repository->RemoveAll(doomed, [&] { return PrepareRemoval(&store, doomed); }));
+  RemovalNotices notices = store.Removals(catalog.cluster_id);
+  if (deletion.forget_removal) RETURN_IF_ERROR(ForgetRemovals(&notices, catalog, names));
   for (const std::string& name : names) {
     if (!catalog.being_removed.contains(name)) continue;
-    if (deletion.forget_removal) {
-      RETURN_IF_ERROR(notices.WithdrawAllOf(name));
-    } else if (const absl::Status s = notices.CheckNone(name); absl::IsAlreadyExists(s)) {
+    if (const absl::Status s = notices.CheckNone(name); absl::IsAlreadyExists(s))
       progress->Warn(fmt::format("the name is not free yet: {}", Message(s)));
-    }
   }
   return names;
+}
+
+// The files are listed before the backups, so none that a later backup needs is among them.
+absl::StatusOr<bool> DeleteUnusedLog(Repository* repository, uint64_t cluster_id) {
+  objstore::ObjectStore& objects = repository->objects();
+  Tree log;
+  RETURN_IF_ERROR(ListTree(&objects, fmt::format("{}/{}", cluster_id, kLogFolder), &log));
+  ASSIGN_OR_RETURN(const Catalog left, repository->catalog().Load(cluster_id));
+  if (!left.complete.empty() || !left.damaged.empty() || !left.unfinished.empty()) return false;
+  for (const std::string& file : log.files) RETURN_IF_ERROR(objects.Remove(file));
+  for (const std::string& folder : log.folders) objects.Remove(folder).IgnoreError();  // If empty.
+  return !log.files.empty();
 }
 
 }  // namespace tikv::client

@@ -19,4 +19,8 @@ absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
                                                       const Catalog& catalog,
                                                       const Deletion& deletion, Progress* progress);
 
+// Removes the cluster's log if no backup is left that it could continue, not even an unfinished
+// one. Returns whether any file went.  Pieces that are written meanwhile stay.
+absl::StatusOr<bool> DeleteUnusedLog(Repository* repository, uint64_t cluster_id);
+
 }  // namespace tikv::client

@@ -50,11 +50,46 @@ TEST_F(DeletionTest, SparesABackupThatHasTakenTheNameSinceItsListing) {
 }
 
 TEST_F(DeletionTest, ForgetsAnotherRunsRemovalOnlyIfAsked) {
-  ASSERT_TRUE(repository_.catalog().Removals(1).Post(RemovalNotices::NewId("full", {})).ok());
+  ASSERT_TRUE(repository_.catalog().Removals(1).Post("full", RemovalNotices::NewRemoval({})).ok());
   ASSERT_TRUE(Delete(Listing(), {.name = "full"}).ok());
-  EXPECT_THAT(Listing().being_removed, testing::ElementsAre("full"));
+  EXPECT_THAT(Listing().being_removed, testing::ElementsAre(testing::Key("full")));
   ASSERT_TRUE(Delete(Listing(), {.name = "full", .forget_removal = true}).ok());
   EXPECT_THAT(Listing().being_removed, testing::IsEmpty());
+}
+
+TEST_F(DeletionTest, ForgetsAllNoticesOfThatRemovalButNoLaterOne) {
+  RemovalNotices notices = repository_.catalog().Removals(1);
+  ASSERT_TRUE(notices.Post("full", "1.early").ok());
+  ASSERT_TRUE(notices.Post("increment", "1.early").ok());
+  const Catalog stale = Listing();
+  ASSERT_TRUE(notices.Post("full", "2.late").ok());
+  ASSERT_TRUE(Delete(stale, {.name = "full", .forget_removal = true}).ok());
+  EXPECT_THAT(Listing().being_removed, testing::ElementsAre(testing::Pair("full", "2.late")));
+}
+
+TEST_F(DeletionTest, EndsTheChainOfAnIncrementThatCommitsAfterIt) {
+  Manifest middle{.cluster_id = 1, .name = "middle", .ts = 20, .parent = "full", .parent_ts = 10};
+  Manifest late{.cluster_id = 1, .name = "late", .ts = 30, .parent = "middle", .parent_ts = 20};
+  middle.base = late.base = full_.Id();
+  Make(full_);
+  Make(middle);
+  ASSERT_TRUE(repository_.Begin(late).ok());
+  RemovalNotices notices = repository_.catalog().Removals(1);
+  ASSERT_TRUE(notices.Post("middle", "1.other").ok());
+  EXPECT_TRUE(absl::IsDataLoss(repository_.catalog().CheckChainStands(late)));
+
+  ASSERT_TRUE(Delete(Listing(), {.name = "middle", .forget_removal = true}).ok());
+  Make(late);
+  EXPECT_TRUE(absl::IsDataLoss(repository_.catalog().CheckChainStands(late)));
+}
+
+TEST_F(DeletionTest, TheLogStaysWhileABackupIsUnderWay) {
+  ASSERT_TRUE(repository_.objects().Put("1/.log/7/piece", "").ok());
+  ASSERT_TRUE(repository_.Begin(full_).ok());
+  EXPECT_FALSE(DeleteUnusedLog(&repository_, 1).value());
+  ASSERT_TRUE(Delete(Listing(), {.name = "full"}).ok());
+  EXPECT_TRUE(DeleteUnusedLog(&repository_, 1).value());
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/1/.log"));
 }
 
 }  // namespace

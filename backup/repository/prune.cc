@@ -92,9 +92,10 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   // back.
   for (const Manifest* backup : expired) closed.erase({backup->ts, backup->name});
   for (const auto& [id, backup] : closed) repository->RemoveLeftovers(backup).IgnoreError();
-  if (!dry_run && !catalog->being_removed.empty())
-    RETURN_IF_ERROR(
-        repository->catalog().Removals(catalog->cluster_id).WithdrawOlderThan(now - kRetirement));
+  for (const auto& [name, removal] : catalog->being_removed) {
+    if (!dry_run && RemovalNotices::StartOf(removal) < now - kRetirement)
+      RETURN_IF_ERROR(repository->catalog().Removals(catalog->cluster_id).Withdraw(name, removal));
+  }
   std::vector<std::string> names;
   for (const Manifest* backup : expired) {
     const std::string& name = names.emplace_back(backup->name);
@@ -121,12 +122,6 @@ absl::Status ForgetStandby(Repository* repository, std::vector<Catalog>* catalog
     return absl::OkStatus();
   }
   return NotFound("{} has no position of a standby {}", repository->Url(), standby_id);
-}
-
-absl::Status PruneLog(Repository* repository, uint64_t cluster_id) {
-  ASSIGN_OR_RETURN(const Catalog left, repository->catalog().Load(cluster_id));
-  if (!left.complete.empty() || !left.damaged.empty()) return absl::OkStatus();
-  return repository->objects().RemoveFolder(fmt::format("{}/{}", cluster_id, kLogFolder));
 }
 
 absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* repository,

@@ -20,7 +20,4 @@ absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* re
 absl::Status ForgetStandby(Repository* repository, std::vector<Catalog>* catalogs,
                            const std::string& standby_id, bool dry_run);
 
-// Removes the cluster's log if no backup is left that it could continue.
-absl::Status PruneLog(Repository* repository, uint64_t cluster_id);
-
 }  // namespace tikv::client

@@ -68,7 +68,7 @@ TEST_F(PruneTest, ADryRunClosesNothingAndARealOneLeavesNothing) {
 }
 
 TEST_F(PruneTest, DoesNotRelyOnABackupThatIsBeingRemovedUntilTheNoticeIsAWeekOld) {
-  ASSERT_TRUE(repository_.catalog().Removals(1).Post(RemovalNotices::NewId("new", {})).ok());
+  ASSERT_TRUE(repository_.catalog().Removals(1).Post("new", RemovalNotices::NewRemoval({})).ok());
   for (const int day : {6, 8}) {
     listing_ = repository_.catalog().Load(1).value();
     EXPECT_THAT(PruneListing(/*dry_run=*/false, WallTime() + std::chrono::days(day)),

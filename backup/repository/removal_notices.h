@@ -8,7 +8,7 @@
 
 #include <absl/status/statusor.h>
 
-#include <set>
+#include <map>
 #include <string>
 
 #include "lib/env/clock.h"
@@ -19,28 +19,25 @@ namespace tikv::client {
 // Those of one cluster's folder.  Calls block.  Thread-safe.
 class RemovalNotices {
  public:
-  using Id = std::string;
-
   // `store` must outlive it.
   RemovalNotices(objstore::ObjectStore* store, uint64_t cluster_id);
 
-  // No two are alike.
-  static Id NewId(const std::string& backup_name, WallTime now);
+  // The id of a removal, which may take several backups.  It has the time at which that began.
+  static std::string NewRemoval(WallTime now);
+  static WallTime StartOf(const std::string& removal);
+
   // Credentials that allow no deletions would leave a notice there for good.
   absl::Status CheckCanWithdraw();
-  absl::Status Post(const Id& id);
-  absl::Status Withdraw(const Id& id);
+  absl::Status Post(const std::string& backup_name, const std::string& removal);
+  absl::Status Withdraw(const std::string& backup_name, const std::string& removal);
 
-  absl::StatusOr<std::set<std::string>> BackupNames();
+  // The removals, by the names of their backups.
+  absl::StatusOr<std::multimap<std::string, std::string>> List();
   // AlreadyExists if there is a notice for this name.
   absl::Status CheckNone(const std::string& backup_name);
 
-  // These two declare that the runs which have posted the notices are gone.
-  absl::Status WithdrawAllOf(const std::string& backup_name);
-  absl::Status WithdrawOlderThan(WallTime time);
-
  private:
-  absl::Status WithdrawIf(absl::FunctionRef<bool(const Id&)> matches);
+  std::string PathOf(const std::string& backup_name, const std::string& removal) const;
 
   objstore::ObjectStore& store_;
   const std::string folder_;

@@ -229,10 +229,9 @@ absl::Status Repository::ConfirmCommit(const Manifest& backup) {
   if (store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes).value_or("") != writer_id_) {
     const absl::Status present = CheckPresent(backup);
     if (absl::IsDataLoss(present)) {
-      WithNotices(
-          {&backup, 1}, [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); },
-          [&] { return store_->Remove(backup.Folder() + kManifestFile); })
-          .IgnoreError();
+      const auto is_mine = [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); };
+      const auto take_back = [&] { return store_->Remove(backup.Folder() + kManifestFile); };
+      if (is_mine().ok()) WithNotices({&backup, 1}, is_mine, take_back).IgnoreError();
       return AlreadyExists("another run has removed backup {}", backup.name);
     }
     RETURN_IF_ERROR(present);
@@ -242,15 +241,32 @@ absl::Status Repository::ConfirmCommit(const Manifest& backup) {
                        backup.name);
 }
 
+// Removals that no user has asked for also check before their notice, since a needless one would
+// stop the name's new owner.
 absl::Status Repository::Remove(const Manifest& backup) {
-  const absl::Status removed = RemoveAll({&backup, 1}, [&]() -> absl::Status {
+  const auto check = [&]() -> absl::Status {
     ASSIGN_OR_RETURN(Catalog now, catalog_.Load(backup.cluster_id, backup.name));
     now.complete.merge(now.unfinished);
     const Manifest* found = now.Find(backup.name);
     const bool is_replaced = found != nullptr && found->ts != backup.ts;
     return is_replaced ? AlreadyExists("another backup has the name") : absl::OkStatus();
-  });
-  return absl::IsAlreadyExists(removed) ? absl::OkStatus() : removed;
+  };
+  absl::Status status = check();
+  if (status.ok()) status = RemoveAll({&backup, 1}, check);
+  return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
+}
+
+absl::Status Repository::Abandon(const Manifest& backup) {
+  RETURN_IF_ERROR(CheckClaim(backup));
+  return RemoveAll({&backup, 1}, [&] { return CheckClaim(backup); });
+}
+
+absl::Status Repository::RemoveLeftovers(const Manifest& backup) {
+  const auto check = [&] {
+    return WasRemoved(backup) ? absl::OkStatus() : AlreadyExists("the name is in use");
+  };
+  RETURN_IF_ERROR(check());
+  return WithNotices({&backup, 1}, check, [&] { return store_->RemoveFolder(backup.Folder()); });
 }
 
 absl::Status Repository::RemoveAll(std::span<const Manifest> backups, Step check) {
@@ -260,34 +276,22 @@ absl::Status Repository::RemoveAll(std::span<const Manifest> backups, Step check
   });
 }
 
-absl::Status Repository::Abandon(const Manifest& backup) {
-  return RemoveAll({&backup, 1}, [&] { return CheckClaim(backup); });
-}
-
-absl::Status Repository::RemoveLeftovers(const Manifest& backup) {
-  return WithNotices(
-      {&backup, 1},
-      [&] { return WasRemoved(backup) ? absl::OkStatus() : AlreadyExists("the name is in use"); },
-      [&] { return store_->RemoveFolder(backup.Folder()); });
-}
-
 absl::Status Repository::WithNotices(std::span<const Manifest> backups, Step check, Step remove) {
-  RETURN_IF_ERROR(check());  // A needless notice would stop the name's new owner.
   RemovalNotices notices = catalog_.Removals(backups.front().cluster_id);
   RETURN_IF_ERROR(notices.CheckCanWithdraw());
-  std::vector<RemovalNotices::Id> ids;
+  const std::string removal = RemovalNotices::NewRemoval(threads_.clock().Wall());
   absl::Status status;
-  for (size_t i = 0; i < backups.size() && status.ok(); ++i) {
-    ids.push_back(RemovalNotices::NewId(backups[i].name, threads_.clock().Wall()));
-    status = AllowFullDisk(notices.Post(ids.back()));
-  }
+  size_t posted = 0;
+  while (posted < backups.size() && status.ok())
+    status = AllowFullDisk(notices.Post(backups[posted++].name, removal));
   if (status.ok()) status = check();
   if (status.ok()) {
     status = remove();
     if (absl::IsUnavailable(status)) return status;  // A request may still be on its way.
   }
-  for (const RemovalNotices::Id& id : ids) {
-    if (const absl::Status s = notices.Withdraw(id); !s.ok()) return status.ok() ? s : status;
+  for (const Manifest& backup : backups.first(posted)) {
+    if (const absl::Status s = notices.Withdraw(backup.name, removal); !s.ok())
+      return status.ok() ? s : status;
   }
   return status;
 }

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <functional>
 
+#include "backup/repository/deletion.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/threads.h"
 #include "lib/objstore/folder_store.h"
@@ -157,6 +158,14 @@ TEST_F(RemovalTest, AnInterruptionLeavesTheNameTaken) {
   BeforeRemoving(kManifestFile, [] { return absl::UnavailableError("no answer"); });
   ASSERT_TRUE(absl::IsUnavailable(run_.Abandon(backup_)));
   EXPECT_TRUE(absl::IsAlreadyExists(other_.Claim(next_)));
+}
+
+TEST_F(RemovalTest, OfTheLogSparesPiecesThatAreWrittenMeanwhile) {
+  ASSERT_TRUE(other_.Remove(backup_).ok());
+  ASSERT_TRUE(other_.objects().Put("1/.log/writer", "").ok());
+  BeforeRemoving("/writer", [this] { return other_.objects().Put("1/.log/7/piece", ""); });
+  EXPECT_TRUE(DeleteUnusedLog(&run_, 1).value());
+  EXPECT_TRUE(other_.objects().Get("1/.log/7/piece", 1).ok());
 }
 
 TEST_F(RemovalTest, CredentialsThatCannotDeleteBlockNoName) {

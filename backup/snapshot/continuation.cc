@@ -40,11 +40,9 @@ absl::StatusOr<Manifest> ReadAncestor(Repository* repository, uint64_t folder, c
 
 absl::Status CheckParent(CatalogStore* catalog, const Manifest& backup) {
   if (!backup.incremental()) return absl::OkStatus();
-  // First, since a removal that ends meanwhile takes its notice back.
-  ASSIGN_OR_RETURN(const auto being_removed, catalog->Removals(backup.cluster_id).BackupNames());
-  for (const std::string& name : {backup.parent, backup.base.name}) {
-    if (being_removed.contains(name)) return DataLoss("another run is removing backup {}", name);
-  }
+  Manifest up_to_parent = backup;
+  up_to_parent.ts = backup.parent_ts;
+  RETURN_IF_ERROR(catalog->CheckChainStands(up_to_parent));
   return catalog->Read(backup.cluster_id, backup.ParentId()).status();
 }
 

@@ -14,7 +14,7 @@ absl::Status AsEndOfChain(const absl::Status& status);
 absl::StatusOr<BackupId> CheckAncestors(Repository* repository, const Manifest& parent);
 // Checks its files too, and marks it if they are damaged.  OutOfRange if the chain ends there.
 absl::StatusOr<Manifest> ReadAncestor(Repository* repository, uint64_t folder, const BackupId& id);
-// DataLoss if the parent's manifest is gone, or the chain is being removed; OK for a full backup.
+// DataLoss if the parent's manifest is gone, or CheckChainStands says so; OK for a full backup.
 absl::Status CheckParent(CatalogStore* catalog, const Manifest& backup);
 
 // A run that stalled before its announcement, and then failed, has hidden the backups after

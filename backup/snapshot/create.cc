@@ -207,7 +207,6 @@ class BackupRun {
     increment.base = parent.BaseId();
     increment.exact = parent.exact && cluster_.has_extensions();
     increment.key_check = parent.key_check;
-    RETURN_IF_ERROR(AsEndOfChain(CheckParent(&catalog_, increment)));
     ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(&repository_, parent));
     if (!WantsFullBackup() && parent.key_check == full.key_check) return Write(increment, &parent);
     increment.name = TimeName(full.ts) + "-increment";
@@ -280,7 +279,7 @@ class BackupRun {
       if (absl::IsDataLoss(status)) {
         writer.ReleaseGc();
         RETURN_IF_ERROR(repository_.Remove(backup));
-        return OutOfRange("another run has removed backup {}, or is about to", backup.parent);
+        return AsEndOfChain(status);
       }
     }
     if (status.ok() && replaced) PrepareNextIncrement(backup, *replaced);
@@ -370,8 +369,7 @@ absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cl
                                         Progress* progress) {
   ASSIGN_OR_RETURN(const Tenure tenure, FindTenure(cluster, repository));
   ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(tenure.folder, name));
-  ASSIGN_OR_RETURN(const auto being_removed,
-                   repository->catalog().Removals(tenure.folder).BackupNames());
+  ASSIGN_OR_RETURN(const auto being_removed, repository->catalog().Removals(tenure.folder).List());
   const bool usable =
       named.complete.empty() && named.damaged.empty() && !being_removed.contains(name) &&
       (named.unfinished.empty() || repository->CheckKey(named.unfinished.at(name)).ok());

@@ -104,7 +104,7 @@ func TestAnIncrementWhoseParentIsDeletedAtTheLastMoment(t *testing.T) {
 	s = withEnv(t, allow(url), minio.Credentials())
 	s.ctl("txn", "put", "a", "1")
 	// The first parent is a full backup.  The second is an increment, whose own parent can take its place.
-	for i, want := range []string{"making a full backup: another run has removed backup parent", "is complete: incremental"} {
+	for i, want := range []string{"making a full backup: backup parent is missing", "is complete: incremental"} {
 		s.backUp(url, "--name=parent", "--incremental")
 		armed.Store(true)
 		name := fmt.Sprint("--name=child-", i)

@@ -69,8 +69,9 @@ void ListCatalog(const Catalog& catalog, Json* backups, Json* windows) {
     if (!catalog.being_removed.contains(name))
       backups->emplace_back(SummaryOf(backup))["state"] = "unfinished";
   }
-  for (const std::string& name : catalog.being_removed) {
-    if (!catalog.complete.contains(name))
+  std::string previous;
+  for (const auto& [name, removal] : catalog.being_removed) {
+    if (std::exchange(previous, name) != name && !catalog.complete.contains(name))
       backups->push_back({{"cluster_id", id}, {"name", name}, {"state", kBeingRemoved}});
   }
   for (const auto& [name, why] : catalog.damaged)
@@ -108,6 +109,12 @@ bool IsOneLineage(std::vector<Catalog>* catalogs) {
            first.ts < earlier.ByTime().back()->ts;
   };
   return !catalogs->empty() && std::ranges::adjacent_find(*catalogs, unrelated) == catalogs->end();
+}
+
+// Whether there is a log, and no damaged or unfinished backup but `name`.
+bool HasOnlyALogBeside(const Catalog& catalog, const std::string& name) {
+  return catalog.log.End() != 0 && catalog.damaged.size() == catalog.damaged.count(name) &&
+         catalog.unfinished.size() == catalog.unfinished.count(name);
 }
 
 std::string RemovalText(const std::vector<std::string>& names, size_t kept, bool dry_run,
@@ -240,11 +247,13 @@ absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCo
                    DeleteBackup(&*work.repository, catalog, deletion, &work.progress));
   size_t kept = catalog.complete.size();
   for (const std::string& name : removed) kept -= catalog.complete.count(name);
-  if (kept == 0 && catalog.log.End() != 0 &&
-      catalog.damaged.size() == catalog.damaged.count(command.name))
-    work.progress.Note("the backup log goes too, since no backup is left that it could continue");
-  if (!command.dry_run && kept == 0)
-    RETURN_IF_ERROR(PruneLog(&*work.repository, catalog.cluster_id));
+  if (kept == 0) {
+    ASSIGN_OR_RETURN(const bool log_goes,
+                     command.dry_run ? HasOnlyALogBeside(catalog, command.name)
+                                     : DeleteUnusedLog(&*work.repository, catalog.cluster_id));
+    if (log_goes)
+      work.progress.Note("the backup log goes too, since no backup is left that it could continue");
+  }
   return RemovalText(removed, kept, command.dry_run, common.json());
 }
 
