@@ -50,8 +50,10 @@ class LogWriter {
         status = std::move(appended);
       // A handover of the run that has taken over is not this one's to cancel.
       if (absl::IsAborted(status) &&
-          repository_.catalog().CheckNotPromoted(tenure_.folder, tenure_.generation).ok())
+          repository_.catalog().CheckNotPromoted(tenure_.folder, tenure_.generation).ok()) {
+        if (store_.WasRemoved()) upkeep_.PublishLoss();
         return status;
+      }
       ASSIGN_OR_RETURN(const std::optional<Tenure> tenure,
                        Settle(&cluster_, &repository_, &progress_));
       if (!tenure) return absl::OkStatus();

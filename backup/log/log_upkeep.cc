@@ -27,6 +27,12 @@ void LogUpkeep::OnPiece() {
   });
 }
 
+void LogUpkeep::PublishLoss() {
+  pass_.Join().IgnoreError();
+  if (const absl::Status status = PublishCoverage({}, /*lacks_backup=*/true); !status.ok())
+    progress_.Warn(fmt::format("cannot tell PD that the log is gone: {}", Message(status)));
+}
+
 absl::Status LogUpkeep::Pass() {
   RETURN_IF_ERROR(store_.CheckClaim());
   const bool may_increment = cluster_.clock().Now() >= next_increment_.load();

@@ -28,6 +28,8 @@ class LogUpkeep {
 
   // Starts a pass, if one is due.
   void OnPiece();
+  // Tells PD that the bucket covers nothing any more.
+  void PublishLoss();
 
  private:
   absl::Status Pass();

@@ -81,6 +81,10 @@ absl::Status LogStore::CheckClaim() {
   return Aborted("another run has taken over");
 }
 
+bool LogStore::WasRemoved() {
+  return absl::IsNotFound(objects_.Get(WriterPath(), kMaxManifestBytes).status());
+}
+
 absl::Status LogStore::Write(const LogPiece& piece, uint64_t level) {
   uint64_t bytes = piece.rows.size() + piece.overflow.size() * PieceId::kLargeBytes;
   for (const RangeNote& note : piece.ranges) bytes += note.details.Encode().size();

@@ -27,6 +27,8 @@ class LogStore {
   // Makes this the only writer: the CheckClaim of any other gives Aborted from now on.
   absl::Status Claim();
   absl::Status CheckClaim();
+  // Whether a log that was claimed is surely gone.
+  bool WasRemoved();
   absl::Status Write(const LogPiece& piece, uint64_t level = 0);
   absl::Status WriteOverflow(const std::string& name, std::string rows);
   // A new name for a file or a copy that belongs to the piece that begins at `from_ts`.

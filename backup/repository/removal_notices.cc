@@ -20,7 +20,7 @@ WallTime RemovalNotices::StartOf(const std::string& removal) {
 
 std::string RemovalNotices::PathOf(const std::string& backup_name,
                                    const std::string& removal) const {
-  return fmt::format("{}/{}-{}", folder_, removal, backup_name);
+  return fmt::format("{}/{}-{}", folder_, backup_name, removal);
 }
 
 absl::Status RemovalNotices::CheckCanWithdraw() {
@@ -40,10 +40,10 @@ absl::StatusOr<std::multimap<std::string, std::string>> RemovalNotices::List() {
   ASSIGN_OR_RETURN(const auto entries, store_.List(folder_));
   std::multimap<std::string, std::string> notices;
   for (const objstore::Entry& entry : entries) {
-    const size_t dash = entry.name.find('-');
+    const size_t dash = entry.name.rfind('-');  // A folder's temporary file counts too.
     if (dash == std::string::npos) continue;
-    if (std::string name = entry.name.substr(dash + 1); CheckBackupName(name).ok())
-      notices.emplace(std::move(name), entry.name.substr(0, dash));
+    if (std::string name = entry.name.substr(0, dash); CheckBackupName(name).ok())
+      notices.emplace(std::move(name), entry.name.substr(dash + 1));
   }
   return notices;
 }

@@ -218,7 +218,7 @@ func TestAnInterruptedRemovalKeepsTheName(t *testing.T) {
 	cluster := s.backUp(url, "--name=nightly").Cluster
 	s.ctl("backup", "delete", url, "--name=nightly")
 	// What a run leaves that stops just before its last request.
-	must(t, os.WriteFile(filepath.Join(url, cluster, ".removals", "1.00-nightly"), nil, 0o644))
+	must(t, os.WriteFile(filepath.Join(url, cluster, ".removals", "nightly-1.00"), nil, 0o644))
 	s.refuses("another run is removing backup nightly", "backup", "create", url, "--name=nightly")
 	contains(t, s.ctl("backup", "list", url), "being removed")
 	contains(t, s.allOutput("backup", "delete", url, "--name=nightly"), "the name is not free yet")
@@ -233,7 +233,7 @@ func TestNoIncrementBuildsOnABackupThatIsBeingRemoved(t *testing.T) {
 	s.ctl("txn", "put", "k", "v")
 	notices := filepath.Join(url, s.backUp(url, "--name=parent", "--incremental").Cluster, ".removals")
 	must(t, os.Mkdir(notices, 0o755))
-	must(t, os.WriteFile(filepath.Join(notices, "1.00-parent"), nil, 0o644))
+	must(t, os.WriteFile(filepath.Join(notices, "parent-1.00.327A6241.tmp"), nil, 0o644))
 	contains(t, s.allOutput("backup", "create", url, "--name=next", "--incremental"),
 		"making a full backup: another run is removing backup parent")
 	s.ctl("backup", "delete", url, "--name=parent")

@@ -143,6 +143,19 @@ func TestTheLogsWriterReplacesABrokenChain(t *testing.T) {
 	}
 }
 
+func TestTheStatusTellsOfARemovedLog(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary := single(t, allow(url)+quickFeed)
+	primary.ctl("txn", "put", "a", "1")
+	writer := primary.followInto(url)
+	// The first of the log's files that `backup delete` takes.
+	claims, _ := filepath.Glob(url + "/*/.log/writer")
+	must(t, os.Remove(claims[0]))
+	contains(t, writer.output(), "the log was removed")
+	contains(t, primary.ctl("backup", "status"), "may not restore")
+}
+
 func TestADamagedRawBackupCoversNothingAndEndsNoChain(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
