@@ -12,6 +12,7 @@
 #include "protocol/announcement.h"
 #include "protocol/backup.h"
 #include "protocol/keyspace.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 
@@ -191,7 +192,27 @@ absl::Status ClusterLink::CallPdService(const std::string& path,
                                           : Internal("PD's answer to {} is malformed", path);
 }
 
+// PD checks a claim only on its HTTP routes, whose barriers are the same records.
+absl::Status ClusterLink::ChangeBarriers(
+    absl::FunctionRef<absl::Status(const std::string& global)> change) {
+  return RetryWhileUnavailable(&threads(), patience_, [&]() -> absl::Status {
+    RETURN_IF_ERROR(change("false"));
+    return api_ == kvrpcpb::V2 ? change("true") : absl::OkStatus();
+  });
+}
+
 absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duration ttl) {
+  if (claim_ && is_current()) {
+    nlohmann::json body = {{"id", holder},
+                           {"at", std::to_string(ts)},
+                           {"ttl", fmt::format("{}ms", ttl / std::chrono::milliseconds(1))}};
+    const absl::Status set = ChangeBarriers([&](const std::string& global) {
+      body["global"] = global;
+      return rest().Call("POST", kBarriersPath, body).status();
+    });
+    const bool passed = protocol::DeclaredReason(set) == protocol::Reasons::BELOW_SAFE_POINT;
+    return passed ? OutOfRange("garbage collection has passed timestamp {}", ts) : set;
+  }
   const GcHold hold{&port_->pd(), patience_, holder,
                     api_ == kvrpcpb::V2 && !*lacks_global_barriers_};
   absl::Status set =
@@ -206,6 +227,14 @@ absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duratio
 
 // If PD cannot be reached, the hold ends with its TTL.
 void ClusterLink::ReleaseGc(const std::string& holder) {
+  if (claim_ && is_current()) {
+    const auto release = [&](const std::string& global) {
+      const std::string path = fmt::format("{}?id={}&global={}", kBarriersPath, holder, global);
+      const absl::Status deleted = rest().Call("DELETE", path, nullptr).status();
+      return PdAnswered(deleted, 404) ? absl::OkStatus() : deleted;
+    };
+    return ChangeBarriers(release).IgnoreError();
+  }
   const GcHold hold{&port_->pd(), patience_, holder,
                     api_ == kvrpcpb::V2 && !*lacks_global_barriers_};
   threads().Await<absl::Status>([&](auto done) { hold.Release(std::move(done)); }).IgnoreError();

@@ -40,8 +40,8 @@ class ClusterLink {
       : port_(std::move(port)), patience_(patience) {}
   // A copy that gives up sooner.
   ClusterLink WithPatience(Duration patience) const;
-  // A copy whose changes of PD's settings and items give Aborted unless the restore's record has
-  // this token.  The PD of 0.2.0 checks only its items.
+  // A copy whose changes of PD's settings, items and GC holds give Aborted unless the restore's
+  // record has this token.  The PD of 0.2.0 checks only its items.
   ClusterLink WithClaim(uint64_t token) const;
   const std::optional<uint64_t>& claim() const { return claim_; }
 
@@ -127,6 +127,9 @@ class ClusterLink {
   absl::StatusOr<Resolution> Resolve(std::vector<kvrpcpb::LockInfo> locks, ResolveOptions options);
 
  private:
+  static constexpr char kBarriersPath[] = "/pd/api/v1/gc/barriers";
+
+  absl::Status ChangeBarriers(absl::FunctionRef<absl::Status(const std::string& global)> change);
   absl::Status LearnVersions();
   std::shared_ptr<TxnContext> DriverFor(std::string_view key);
   absl::Status CallPdService(const std::string& path, const google::protobuf::MessageLite& request,

@@ -207,9 +207,10 @@ class Promoter {
   absl::StatusOr<HandoverRequest> HoldChain() {
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(state().source));
     const auto hold = [this](uint64_t ts) {
-      return cluster_.HoldGc(ChainHolder(repository_), ts, std::chrono::minutes(10));
+      return run_.claim().Link().HoldGc(ChainHolder(repository_), ts, std::chrono::minutes(10));
     };
     const absl::Status held = hold(std::min(latest[kTxnPart].ts, standby().position));
+    if (absl::IsAborted(held)) return held;
     HandoverRequest request{standby().attempt, cluster_.id(),
                             options_.max_pause / std::chrono::milliseconds(1),
                             absl::IsOutOfRange(held)};
@@ -346,7 +347,7 @@ class Promoter {
     ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
     if (!succession.promotions.empty() && succession.promotions.back().successor == cluster_.id())
       return succession.promotions.back();
-    cluster_.ReleaseGc(ChainHolder(repository_));
+    run_.claim().Link().ReleaseGc(ChainHolder(repository_));
     state().MoveTo(RestorePhase::kFollowing);
     standby().attempt = NewAttempt();  // It tells the follower to go on, also after a detach.
     RETURN_IF_ERROR(run_.claim().Save());

@@ -100,8 +100,9 @@ class Follower {
           Demotion(&cluster_, &repository_).Settle("the primary is being reloaded").status();
       if (!absl::IsAborted(settled)) return settled;  // Unless it was deposed, it keeps its data.
     }
-    cluster_.ReleaseGc(protocol::kLogGcHolder);
-    cluster_.ReleaseGc(ChainHolder(repository_));
+    ClusterLink unchanged = cluster_.WithClaim(state().token);  // Unless another run reloads it.
+    unchanged.ReleaseGc(protocol::kLogGcHolder);
+    unchanged.ReleaseGc(ChainHolder(repository_));
     return Load(/*clear=*/true);
   }
 

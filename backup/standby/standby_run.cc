@@ -63,8 +63,8 @@ absl::Status StandbyRun::TakeOver(absl::FunctionRef<absl::Status()> prepare) {
 
 absl::Status StandbyRun::AdoptSettings() {
   RETURN_IF_ERROR(AdoptOwnSettings(claim_, &standby(), &progress_));
-  cluster_.ReleaseGc(protocol::kLogGcHolder);
-  cluster_.ReleaseGc(ChainHolder(repository_));
+  claim_.Link().ReleaseGc(protocol::kLogGcHolder);
+  claim_.Link().ReleaseGc(ChainHolder(repository_));
   standby().origin = StandbyOrigin::kDemoted;
   return claim_.Save();
 }

@@ -13,6 +13,7 @@
 #include "pd/tso/tso.h"
 #include "proto/extensions.pb.h"
 #include "protocol/backup.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -259,7 +260,9 @@ absl::Status StartSettingBarrier(Api& api, const CallPtr& call, const GcFields& 
   api.cluster().safe_points().SetBarrier(
       place.scope, place.kind, id, ts, ttl_s, api.cluster().NowMs() / 1000,
       [call, id](const absl::StatusOr<ServiceSafePoint>& point) {
-        point.ok() ? call->Reply(BarrierJson(id, *point)) : call->Error(point.status());
+        if (point.ok()) return call->Reply(BarrierJson(id, *point));
+        call->DeclareReason(protocol::DeclaredReason(point.status()));
+        call->Error(point.status());
       });
   return absl::OkStatus();
 }

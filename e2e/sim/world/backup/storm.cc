@@ -187,7 +187,7 @@ class DrillStorm {
     std::vector<Program*> stalled = deployment_.Named(site, "standby follow");
     for (Program* follower : stalled) Stall(*follower, {"PATCH", "ResourceGroup"});
     stalled.push_back(&deployment_.Promote(site, Mode::kSwitchover));
-    Stall(*stalled.back(), {"/KvPrepareFlashback", "/KvFlashback"});
+    Stall(*stalled.back(), {"/KvPrepareFlashback", "/KvFlashback", "barriers"});
     deployment_.Promote(site, Mode::kSwitchover).Wait().IgnoreError();
     Sleep(world_.UpTo(Seconds(10)));
     Program* next = nullptr;
