@@ -99,7 +99,17 @@ class Drill {
       while (std::ranges::none_of(deployment_.Named(site, "application"), &Program::running))
         Sleep(Seconds(1));
     }
-    const uint64_t broken_chains = world_.report.counts["broken chains"];
+    // The notice of a removal that the storm has killed ends a chain at its next increment.
+    const bool has_notice = !world_.OpenRepository(nullptr)
+                                 ->catalog()
+                                 .Removals(deployment_.sites().front().id)
+                                 .List()
+                                 .value()
+                                 .empty();
+    const auto broken_chains = [&counts = world_.report.counts, has_notice] {
+      return counts["broken chains"] - (has_notice ? counts["chains that a removal has ended"] : 0);
+    };
+    const uint64_t broken_before = broken_chains();
     applications_.TakeLongestPause();
     applications_.settings().ExpectToBeKept(deployment_.Primary());
     if (const absl::Status s = deployment_.Promote(deployment_.AnyStandby(), Mode::kAuto).Wait();
@@ -115,7 +125,7 @@ class Drill {
     deployment_.BackUp(deployment_.Primary(), client::BackupOptions::Kind::kNewChain)
         .Wait()
         .IgnoreError();
-    if (world_.report.counts["broken chains"] != broken_chains)
+    if (broken_chains() != broken_before)
       world_.Violate("I57", "a switchover has ended the chain of backups");
     world_.report.counts["promotions"] = applications_.succession().promotions.size();
   }

@@ -209,6 +209,8 @@ Program::Program(DrillWorld* world, Site* site, const std::string& name)
             if (line.starts_with("making a full backup")) ++world_.report.counts["broken chains"];
             if (line.starts_with("making a full backup: garbage collection has passed"))
               ++world_.report.counts["chains that GC has ended"];
+            if (line.starts_with("making a full backup: another run is removing"))
+              ++world_.report.counts["chains that a removal has ended"];
             if (line.starts_with("warning: cannot hold GC")) ++world_.report.counts["failed holds"];
           }),
       port_(std::make_shared<SimClusterPort>(world, &machine_, &fibers_, &trap_,

@@ -213,7 +213,7 @@ class DrillStorm {
     Stall(full, {".latest"});
     Program& increment = deployment_.BackUp(site, Kind::kIncremental);
     Stall(increment, {"unfinished.json put", ".latest", "manifest.json put"});
-    Stall(full, {"closed", "manifest.json remove"});
+    Stall(full, {"closed", "probe remove"});
     if (random_.OneIn(3)) full.StallAt({});  // To its end.
     for (Program* program : {&increment, &full}) {
       program->Resume();
