@@ -15,6 +15,20 @@
 #include "protocol/reason.h"
 
 namespace tikv::client {
+namespace {
+
+constexpr char kBarriersPath[] = "/pd/api/v1/gc/barriers";
+
+// PD checks a claim only on its HTTP routes, whose barriers are the same records as GC holds.
+absl::Status ChangeBarriers(const ClusterLink& cluster,
+                            absl::FunctionRef<absl::Status(const std::string& global)> change) {
+  return RetryWhileUnavailable(&cluster.threads(), cluster.patience(), [&]() -> absl::Status {
+    RETURN_IF_ERROR(change("false"));
+    return cluster.api() == kvrpcpb::V2 ? change("true") : absl::OkStatus();
+  });
+}
+
+}  // namespace
 
 kvrpcpb::Context RegionLeader::Context() const {
   kvrpcpb::Context context;
@@ -192,21 +206,12 @@ absl::Status ClusterLink::CallPdService(const std::string& path,
                                           : Internal("PD's answer to {} is malformed", path);
 }
 
-// PD checks a claim only on its HTTP routes, whose barriers are the same records.
-absl::Status ClusterLink::ChangeBarriers(
-    absl::FunctionRef<absl::Status(const std::string& global)> change) {
-  return RetryWhileUnavailable(&threads(), patience_, [&]() -> absl::Status {
-    RETURN_IF_ERROR(change("false"));
-    return api_ == kvrpcpb::V2 ? change("true") : absl::OkStatus();
-  });
-}
-
 absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duration ttl) {
   if (claim_ && is_current()) {
     nlohmann::json body = {{"id", holder},
                            {"at", std::to_string(ts)},
                            {"ttl", fmt::format("{}ms", ttl / std::chrono::milliseconds(1))}};
-    const absl::Status set = ChangeBarriers([&](const std::string& global) {
+    const absl::Status set = ChangeBarriers(*this, [&](const std::string& global) {
       body["global"] = global;
       return rest().Call("POST", kBarriersPath, body).status();
     });
@@ -233,7 +238,7 @@ void ClusterLink::ReleaseGc(const std::string& holder) {
       const absl::Status deleted = rest().Call("DELETE", path, nullptr).status();
       return PdAnswered(deleted, 404) ? absl::OkStatus() : deleted;
     };
-    return ChangeBarriers(release).IgnoreError();
+    return ChangeBarriers(*this, release).IgnoreError();
   }
   const GcHold hold{&port_->pd(), patience_, holder,
                     api_ == kvrpcpb::V2 && !*lacks_global_barriers_};

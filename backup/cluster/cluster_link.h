@@ -127,9 +127,6 @@ class ClusterLink {
   absl::StatusOr<Resolution> Resolve(std::vector<kvrpcpb::LockInfo> locks, ResolveOptions options);
 
  private:
-  static constexpr char kBarriersPath[] = "/pd/api/v1/gc/barriers";
-
-  absl::Status ChangeBarriers(absl::FunctionRef<absl::Status(const std::string& global)> change);
   absl::Status LearnVersions();
   std::shared_ptr<TxnContext> DriverFor(std::string_view key);
   absl::Status CallPdService(const std::string& path, const google::protobuf::MessageLite& request,

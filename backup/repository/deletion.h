@@ -5,6 +5,7 @@
 
 namespace tikv::client {
 
+// What `backup delete` is asked to do.  A plain value.
 struct Deletion {
   std::string name;
   bool with_increments = false;

@@ -70,6 +70,28 @@ absl::Status AllowFullDisk(const absl::Status& put) {
   return absl::IsResourceExhausted(put) ? absl::OkStatus() : put;
 }
 
+// Runs `remove` unless `check` fails, with notices up for both.
+absl::Status WithNotices(Repository* repository, std::span<const Manifest> backups,
+                         Repository::Step check, Repository::Step remove) {
+  RemovalNotices notices = repository->catalog().Removals(backups.front().cluster_id);
+  RETURN_IF_ERROR(notices.CheckCanWithdraw());
+  const std::string removal = RemovalNotices::NewRemoval(repository->threads().clock().Wall());
+  absl::Status status;
+  size_t posted = 0;
+  while (posted < backups.size() && status.ok())
+    status = AllowFullDisk(notices.Post(backups[posted++].name, removal));
+  if (status.ok()) status = check();
+  if (status.ok()) {
+    status = remove();
+    if (absl::IsUnavailable(status)) return status;  // A request may still be on its way.
+  }
+  for (const Manifest& backup : backups.first(posted)) {
+    if (const absl::Status s = notices.Withdraw(backup.name, removal); !s.ok())
+      return status.ok() ? s : status;
+  }
+  return status;
+}
+
 }  // namespace
 
 Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
@@ -231,7 +253,7 @@ absl::Status Repository::ConfirmCommit(const Manifest& backup) {
     if (absl::IsDataLoss(present)) {
       const auto is_mine = [&] { return catalog_.Read(backup.cluster_id, backup.Id()).status(); };
       const auto take_back = [&] { return store_->Remove(backup.Folder() + kManifestFile); };
-      if (is_mine().ok()) WithNotices({&backup, 1}, is_mine, take_back).IgnoreError();
+      if (is_mine().ok()) WithNotices(this, {&backup, 1}, is_mine, take_back).IgnoreError();
       return AlreadyExists("another run has removed backup {}", backup.name);
     }
     RETURN_IF_ERROR(present);
@@ -266,34 +288,15 @@ absl::Status Repository::RemoveLeftovers(const Manifest& backup) {
     return WasRemoved(backup) ? absl::OkStatus() : AlreadyExists("the name is in use");
   };
   RETURN_IF_ERROR(check());
-  return WithNotices({&backup, 1}, check, [&] { return store_->RemoveFolder(backup.Folder()); });
+  return WithNotices(this, {&backup, 1}, check,
+                     [&] { return store_->RemoveFolder(backup.Folder()); });
 }
 
 absl::Status Repository::RemoveAll(std::span<const Manifest> backups, Step check) {
-  return WithNotices(backups, check, [&]() -> absl::Status {
+  return WithNotices(this, backups, check, [&]() -> absl::Status {
     for (const Manifest& backup : backups) RETURN_IF_ERROR(RemoveFiles(backup));
     return absl::OkStatus();
   });
-}
-
-absl::Status Repository::WithNotices(std::span<const Manifest> backups, Step check, Step remove) {
-  RemovalNotices notices = catalog_.Removals(backups.front().cluster_id);
-  RETURN_IF_ERROR(notices.CheckCanWithdraw());
-  const std::string removal = RemovalNotices::NewRemoval(threads_.clock().Wall());
-  absl::Status status;
-  size_t posted = 0;
-  while (posted < backups.size() && status.ok())
-    status = AllowFullDisk(notices.Post(backups[posted++].name, removal));
-  if (status.ok()) status = check();
-  if (status.ok()) {
-    status = remove();
-    if (absl::IsUnavailable(status)) return status;  // A request may still be on its way.
-  }
-  for (const Manifest& backup : backups.first(posted)) {
-    if (const absl::Status s = notices.Withdraw(backup.name, removal); !s.ok())
-      return status.ok() ? s : status;
-  }
-  return status;
 }
 
 absl::Status Repository::RemoveFiles(const Manifest& backup) {

@@ -97,8 +97,6 @@ class Repository {
   absl::Status CheckKey(const Manifest& backup) const;
 
  private:
-  // Runs `remove` unless `check` fails, with notices up for both.
-  absl::Status WithNotices(std::span<const Manifest> backups, Step check, Step remove);
   absl::Status RemoveFiles(const Manifest& backup);
   absl::Status CheckNameIsFree(const Manifest& backup);
   absl::Status CheckUncommitted(const Manifest& backup);
