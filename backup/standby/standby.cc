@@ -29,6 +29,10 @@ absl::StatusOr<RestoreSource> ChooseAgain(Catalog* catalog, const RestoreState& 
   return ChooseNewest(*catalog);
 }
 
+bool WasPrimary(const RestoreState& state) {
+  return state.follows() && state.standby.value().origin != StandbyOrigin::kBackup;
+}
+
 // Takes one step after another, each by the phase that PD has.
 class Follower {
  public:
@@ -100,10 +104,15 @@ class Follower {
           Demotion(&cluster_, &repository_).Settle("the primary is being reloaded").status();
       if (!absl::IsAborted(settled)) return settled;  // Unless it was deposed, it keeps its data.
     }
-    ClusterLink unchanged = cluster_.WithClaim(state().token);  // Unless another run reloads it.
+    ReleasePrimarysHolds(state().token);
+    return Load(/*clear=*/true);
+  }
+
+  // Does nothing if another run has taken the cluster over since it had this token.
+  void ReleasePrimarysHolds(uint64_t token) {
+    ClusterLink unchanged = cluster_.WithClaim(token);
     unchanged.ReleaseGc(protocol::kLogGcHolder);
     unchanged.ReleaseGc(ChainHolder(repository_));
-    return Load(/*clear=*/true);
   }
 
   absl::Status OnDeadEnd(const absl::Status& why) {
@@ -177,6 +186,8 @@ class Follower {
     RETURN_IF_ERROR(run_.Advance());
     if (cluster_.clock().Now() < upkeep_at_) return absl::OkStatus();
     upkeep_at_ = cluster_.clock().Now() + std::chrono::minutes(1);
+    // A backup or a writer that has stalled across the switchover may have set one since.
+    if (WasPrimary(state())) ReleasePrimarysHolds(token_);
     const uint64_t position = run_.standby().position;
     Pin(state().source, position, /*loading=*/false);
     if (std::exchange(upkeep_position_, position) != position) return absl::OkStatus();
@@ -207,10 +218,6 @@ class Follower {
   MonotonicTime upkeep_at_;
   uint64_t upkeep_position_ = 0;
 };
-
-bool WasPrimary(const RestoreState& state) {
-  return state.follows() && state.standby.value().origin != StandbyOrigin::kBackup;
-}
 
 // Returns false once the cluster has stopped being this standby, and true once a former primary has
 // been behind the log for `patience` without moving.
