@@ -20,6 +20,19 @@ absl::Status MadeMeanwhile(const std::string& name) {
   return Aborted("nothing is deleted, because another run has made backup {} meanwhile", name);
 }
 
+// The successor drops its pin when it has loaded the raw keys and etcd keys of that backup.
+absl::Status CheckNoSwitchoverNeeds(const Catalog& catalog, const Manifest& backup) {
+  if (catalog.succession.promotions.empty()) return absl::OkStatus();
+  const Promotion& last = catalog.succession.promotions.back();
+  if (last.backup != backup.Id() || catalog.log.HasGeneration(catalog.succession.generation()) ||
+      std::ranges::count(catalog.pins, last.successor, &StandbyPin::standby_id) == 0)
+    return absl::OkStatus();
+  return FailedPrecondition(
+      "an unfinished switchover needs backup {0}: run `standby switchover` again on cluster {1}. "
+      "If that cluster is gone, use `backup prune --forget-standby {1}`",
+      backup.name, last.successor);
+}
+
 // An increment shows itself first, and then looks for notices.  So either it gives way, or a
 // listing after the notices has it.
 absl::Status PrepareRemoval(CatalogStore* store, const std::vector<Manifest>& doomed) {
@@ -85,7 +98,10 @@ absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
                               doomed.size(), deletion.name);
   doomed.push_back(Named(catalog, deletion.name));
   std::vector<std::string> names;
-  for (const Manifest& backup : doomed) names.push_back(backup.name);
+  for (const Manifest& backup : doomed) {
+    RETURN_IF_ERROR(CheckNoSwitchoverNeeds(catalog, backup));
+    names.push_back(backup.name);
+  }
   if (deletion.dry_run) return names;
 
   CatalogStore& store = repository->catalog();

@@ -15,7 +15,8 @@ struct Deletion {
 
 // Removes what has the name in `catalog`, be it complete, unfinished or damaged, and returns the
 // names that go.  Aborted, and nothing is removed, if the name has passed to another backup since
-// the catalog was loaded, or another increment has been built on it.
+// the catalog was loaded, or another increment has been built on it.  FailedPrecondition if an
+// unfinished switchover needs it.
 absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
                                                       const Catalog& catalog,
                                                       const Deletion& deletion, Progress* progress);

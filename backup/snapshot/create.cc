@@ -264,7 +264,7 @@ class BackupRun {
     ASSIGN_OR_RETURN(auto backups, catalog_.Latest(tenure_.folder));
     if (!closed && backups[kTxnPart].BaseId() == increment.base) return absl::OkStatus();
     RETURN_IF_ERROR(repository_.Abandon(increment));
-    return OutOfRange("another run has begun a new chain");
+    return OutOfRange("another run has deleted the chain or begun a new one");
   }
 
   absl::StatusOr<Manifest> Finish(Manifest backup, const Manifest* parent) {

@@ -293,6 +293,7 @@ class Promoter {
   // Before the commit, so that the primary can still go on if this fails or takes too long.
   absl::Status LoadFinalRawKeys(const HandoverOffer& offer) {
     ASSIGN_OR_RETURN(const Manifest last, catalog_.Read(state().source, offer.backup));
+    RETURN_IF_ERROR(repository_.ReadDetails(last).status());  // Its etcd keys are loaded later.
     if (!last.parts.contains(kRawPart) || last.ts <= standby().raw_ts) return absl::OkStatus();
     RETURN_IF_ERROR(repository_.CheckPresent(last));
     standby().source_has_raw |= last.parts.at(kRawPart).size > 0;

@@ -16,6 +16,10 @@ class UnloggedDataLoader {
     const bool reaches_bucket = found.ok();
     if (promotion.successor != 0) RETURN_IF_ERROR(found.status());
     bool has_raw = false, has_etcd_keys = false, is_final = false;
+    if (promotion.backup.ts != 0) {
+      WarnIfFinalBackupIsGone(*found, promotion.backup);
+      is_final = standby().raw_ts == promotion.backup.ts;  // The handshake has loaded its raw keys.
+    }
     for (const Manifest& backup : std::move(found).value_or(std::vector<Manifest>())) {
       is_final |= backup.Id() == promotion.backup && backup.only.empty();
       const bool gives_raw =
@@ -76,6 +80,14 @@ class UnloggedDataLoader {
     }
     std::ranges::reverse(backups);
     return backups;
+  }
+
+  void WarnIfFinalBackupIsGone(const std::vector<Manifest>& newest_first, const BackupId& final) {
+    if (!newest_first.empty() && newest_first.front().ts >= final.ts) return;
+    progress_.Warn(fmt::format(
+        "backup {} is gone, so this cluster may lack the old primary's latest etcd keys. If "
+        "applications keep keys in PD, copy them from the old primary before you switch back",
+        final.name));
   }
 
   absl::Status LoadEtcdKeys(const Manifest& backup, const BackupDetails& details,

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -157,6 +158,25 @@ func TestStandbyFollowsTheGCLifetimeUnlessItHasItsOwn(t *testing.T) {
 	require.Equal(t, "3h0m0s", change("4h"))
 }
 
+// A backup that stalls across the switchover sets such a hold when it wakes up.
+func TestAFormerPrimaryDropsALateGCHold(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	hold := regexp.MustCompile(`backup-chain-\w+`).FindString(first.ctl("gc"))
+	require.NotEmpty(t, hold)
+	p.switchOver()
+	p.catchUp()
+	p.writers[first].kill()
+	barrier := fmt.Sprintf(`{"id": %q, "at": "%d", "ttl": "25h"}`, hold, oracle.GoTimeToTS(time.Now()))
+	must(t, first.Admin("POST", "/pd/api/v1/gc/barriers", barrier, nil))
+	contains(t, first.ctl("gc"), hold)
+	follower := first.launch(first.command("standby", "follow", url))
+	first.awaitWhile(follower, "the hold's release", func() bool { return !strings.Contains(first.ctl("gc"), hold) })
+}
+
 func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
@@ -206,6 +226,9 @@ func TestACancelledDetachLetsTheFollowerGoOn(t *testing.T) {
 	standby.awaitStandby(follower, primary.awaitLog(writer))
 }
 
+// With this flag alone, a promotion is a switchover.
+const handshake = "--max-pause=1m"
+
 // promoteUntilEtcdKeys pauses a promotion as soon as it has loaded the first of the primary's etcd keys.
 func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, primary, standby *site, run *daemon) {
 	url = t.TempDir()
@@ -219,7 +242,9 @@ func promoteUntilEtcdKeys(t *testing.T, flag string) (url string, primary, stand
 	writer := primary.followInto(url)
 	standby = single(t, allow(url))
 	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url)), primary.awaitLog(writer))
-	writer.kill()
+	if flag != handshake {
+		writer.kill()
+	}
 	first := standby.etcd().Watch(standby.ctx, "/app/00", clientv3.WithCreatedNotify())
 	<-first
 	run = standby.launch(standby.command("standby", "promote", url, flag))
@@ -240,6 +265,16 @@ func TestAStalledPromotionOverwritesNoEtcdKeys(t *testing.T) {
 	found, err := etcd.Get(standby.ctx, "/app/39")
 	must(t, err)
 	require.True(t, string(found.Kvs[0].Value) == "new", "the key has its old value")
+}
+
+func TestTheFinalBackupOfAnUnfinishedSwitchover(t *testing.T) {
+	t.Parallel()
+	url, primary, standby, run := promoteUntilEtcdKeys(t, handshake)
+	run.kill()
+	final := primary.list(url)[0]
+	primary.refuses("an unfinished switchover needs", "backup", "delete", url, "--name", final.Name)
+	must(t, os.RemoveAll(filepath.Join(url, final.Cluster, final.Name)))
+	contains(t, standby.ctl("standby", "switchover", url), "may lack the old primary's latest etcd keys")
 }
 
 // As a standby again, it would keep keys that the primary may delete.
