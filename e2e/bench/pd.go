@@ -68,6 +68,9 @@ func tsoClient(ctx context.Context, e *env, waiters int) (Values, error) {
 		return nil, err
 	}
 	defer client.Close()
+	if _, err := cluster.Timestamp(ctx, client); err != nil {
+		return nil, err
+	}
 	return pdSpent(e, func() (Values, error) {
 		return closedLoop(ctx, waiters, e.seconds, func(ctx context.Context, _ *rand.Rand) error {
 			_, _, err := client.GetTS(ctx)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"e2e/process/cluster"
+
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/tikv/client-go/v2/rawkv"
 	pd "github.com/tikv/pd/client"
@@ -73,8 +75,7 @@ func (c *clients) close() {
 }
 
 func (c *clients) timestamp(ctx context.Context) (uint64, error) {
-	physical, logical, err := c.pd.GetTS(ctx)
-	return uint64(physical)<<18 | uint64(logical), err
+	return cluster.Timestamp(ctx, c.pd)
 }
 
 // id asks the members until the leader answers.

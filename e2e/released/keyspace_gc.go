@@ -8,7 +8,6 @@ import (
 
 	"e2e/process/cluster"
 
-	"github.com/tikv/client-go/v2/oracle"
 	pd "github.com/tikv/pd/client"
 )
 
@@ -21,11 +20,10 @@ const CenturyLifetime = "876000h0m0s"
 // CreateGCKeyspace creates a keyspace with its own safe points, lifetime and barrier.  It returns the
 // keyspace's id and the part of the answer at GCStatusPath that shows these records.
 func CreateGCKeyspace(ctx context.Context, c *cluster.Cluster, client pd.Client, name string) (uint32, json.RawMessage, error) {
-	physical, logical, err := client.GetTS(ctx)
+	barrier, err := cluster.Timestamp(ctx, client)
 	if err != nil {
 		return 0, nil, err
 	}
-	barrier := oracle.ComposeTS(physical, logical)
 	txnSafePoint, gcSafePoint := barrier-1, barrier-2
 
 	var keyspace struct{ ID uint32 }

@@ -3,7 +3,8 @@ package released
 import (
 	"strings"
 
-	"github.com/tikv/client-go/v2/oracle"
+	"e2e/process/cluster"
+
 	pd "github.com/tikv/pd/client"
 	"github.com/tikv/pd/client/pkg/caller"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -33,9 +34,9 @@ func (s *sample) checkCounters() {
 	client, err := pd.NewClientWithContext(s.ctx, caller.TestComponent, []string{s.c.PDAddrs()}, pd.SecurityOption{})
 	s.NoError(err)
 	defer client.Close()
-	physical, logical, err := client.GetTS(s.ctx)
+	now, err := cluster.Timestamp(s.ctx, client)
 	s.NoError(err)
-	s.Greater(oracle.ComposeTS(physical, logical), s.PD.LastTimestamp)
+	s.Greater(now, s.PD.LastTimestamp)
 	id, err := AllocID(s.ctx, s.c.PDAddrs(), client.GetClusterID(s.ctx))
 	s.NoError(err)
 	s.Greater(id, s.PD.LastID)

@@ -84,10 +84,10 @@ func aimAt(t *testing.T, c *cluster.Cluster, key string, raw bool) aim {
 	require.NoError(t, err)
 	store, err := pd.GetStore(guard(t), region.Leader.StoreId)
 	require.NoError(t, err)
-	physical, logical, err := pd.GetTS(guard(t))
+	now, err := cluster.Timestamp(guard(t), pd)
 	require.NoError(t, err)
 	return aim{&kvrpcpb.Context{RegionId: region.Meta.Id, RegionEpoch: region.Meta.RegionEpoch, Peer: region.Leader},
-		store.Address, []byte(key), []byte(key + "~"), uint64(physical<<18 + logical)}
+		store.Address, []byte(key), []byte(key + "~"), now}
 }
 
 // request fills the fields of any request by their names.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"github.com/tikv/client-go/v2/oracle"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -153,8 +152,7 @@ func (w *writer) addRemovedStore(ctx context.Context) error {
 }
 
 func (w *writer) timestamp(ctx context.Context) (uint64, error) {
-	physical, logical, err := w.raw.KV.GetPDClient().GetTS(ctx)
-	return oracle.ComposeTS(physical, logical), err
+	return cluster.Timestamp(ctx, w.raw.KV.GetPDClient())
 }
 
 func (w *writer) setSafePoints(ctx context.Context) error {
