@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "backup/repository/handshake.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -20,17 +21,23 @@ absl::Status MadeMeanwhile(const std::string& name) {
   return Aborted("nothing is deleted, because another run has made backup {} meanwhile", name);
 }
 
-// The successor drops its pin when it has loaded the raw keys and etcd keys of that backup.
-absl::Status CheckNoSwitchoverNeeds(const Catalog& catalog, const Manifest& backup) {
-  if (catalog.succession.promotions.empty()) return absl::OkStatus();
-  const Promotion& last = catalog.succession.promotions.back();
-  if (last.backup != backup.Id() || catalog.log.HasGeneration(catalog.succession.generation()) ||
-      std::ranges::count(catalog.pins, last.successor, &StandbyPin::standby_id) == 0)
+// From the primary's offer until the successor drops its pin, which it does when it has loaded the
+// raw keys and etcd keys of the offer's backup.
+absl::Status CheckNoSwitchoverNeeds(Repository* repository, const Catalog& catalog,
+                                    const std::vector<Manifest>& doomed) {
+  const std::vector<Promotion>& promotions = catalog.succession.promotions;
+  const auto offer = Handshake(repository, catalog.cluster_id, promotions.size()).StandingOffer();
+  if (!absl::IsDataLoss(offer.status())) RETURN_IF_ERROR(offer.status());
+  std::optional<Promotion> last = offer.value_or(std::nullopt);
+  if (!last && !promotions.empty() && !catalog.log.HasGeneration(promotions.size()))
+    last = promotions.back();
+  if (!last || std::ranges::count(doomed, last->backup, &Manifest::Id) == 0 ||
+      std::ranges::count(catalog.pins, last->successor, &StandbyPin::standby_id) == 0)
     return absl::OkStatus();
   return FailedPrecondition(
       "an unfinished switchover needs backup {0}: run `standby switchover` again on cluster {1}. "
-      "If that cluster is gone, use `backup prune --forget-standby {1}`",
-      backup.name, last.successor);
+      "If that cluster is gone, add `--forget-standby {1}` to your `backup prune` first",
+      last->backup.name, last->successor);
 }
 
 // An increment shows itself first, and then looks for notices.  So either it gives way, or a
@@ -98,10 +105,8 @@ absl::StatusOr<std::vector<std::string>> DeleteBackup(Repository* repository,
                               doomed.size(), deletion.name);
   doomed.push_back(Named(catalog, deletion.name));
   std::vector<std::string> names;
-  for (const Manifest& backup : doomed) {
-    RETURN_IF_ERROR(CheckNoSwitchoverNeeds(catalog, backup));
-    names.push_back(backup.name);
-  }
+  for (const Manifest& backup : doomed) names.push_back(backup.name);
+  RETURN_IF_ERROR(CheckNoSwitchoverNeeds(repository, catalog, doomed));
   if (deletion.dry_run) return names;
 
   CatalogStore& store = repository->catalog();

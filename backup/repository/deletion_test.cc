@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "backup/repository/handshake.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/threads.h"
 #include "lib/objstore/folder_store.h"
@@ -81,6 +82,30 @@ TEST_F(DeletionTest, EndsTheChainOfAnIncrementThatCommitsAfterIt) {
   ASSERT_TRUE(Delete(Listing(), {.name = "middle", .forget_removal = true}).ok());
   Make(late);
   EXPECT_TRUE(absl::IsDataLoss(repository_.catalog().CheckChainStands(late)));
+}
+
+TEST_F(DeletionTest, SparesTheBackupOfAnOfferUntilItIsCancelledOrTheSuccessorHasOpened) {
+  const auto is_spared = [&] {
+    return absl::IsFailedPrecondition(Delete(Listing(), {.name = "full", .dry_run = true}));
+  };
+  Handshake handshake(&repository_, 1, 0);
+  const auto offer = [&](const std::string& id) {
+    ASSERT_TRUE(handshake.Request({.id = id, .successor = 2}).ok());
+    ASSERT_TRUE(handshake.Offer(id, {.ts = 20, .backup = full_.Id()}).ok());
+  };
+  Make(full_);
+  ASSERT_TRUE(repository_.catalog().Pin(1, 2, 10, /*loading=*/false).ok());
+  offer("first");
+  EXPECT_TRUE(is_spared());
+  ASSERT_TRUE(handshake.Cancel("first", "a test").ok());
+  EXPECT_FALSE(is_spared());
+
+  offer("second");
+  const Promotion promotion{2, 20, "epoch", "second", full_.Id()};
+  ASSERT_TRUE(handshake.Commit("second", promotion).ok());
+  EXPECT_TRUE(is_spared());
+  ASSERT_TRUE(repository_.catalog().Unpin(1, 2).ok());
+  EXPECT_FALSE(is_spared());
 }
 
 TEST_F(DeletionTest, TheLogStaysWhileABackupIsUnderWay) {

@@ -68,6 +68,16 @@ absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
   return outcome;
 }
 
+absl::StatusOr<std::optional<Promotion>> Handshake::StandingOffer() {
+  ASSIGN_OR_RETURN(const std::optional<HandoverRequest> request, LastRequest());
+  if (!request) return std::nullopt;
+  ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer, OfferOf(request->id));
+  ASSIGN_OR_RETURN(const std::optional<HandoverOutcome> outcome,
+                   ReadRecord<HandoverOutcome>(&objects_, PathOf(request->id, "outcome")));
+  if (!offer || (outcome && !outcome->committed())) return std::nullopt;
+  return Promotion{.successor = request->successor, .backup = offer->backup};
+}
+
 absl::StatusOr<bool> Handshake::IsDecided(const std::string& id) {
   return Exists(PathOf(id, "outcome"));
 }

@@ -59,6 +59,8 @@ class Handshake {
   // the result has the promotion that ended it, which may be another standby's.
   absl::StatusOr<HandoverOutcome> Commit(const std::string& id, const Promotion& promotion);
   absl::StatusOr<HandoverOutcome> Cancel(const std::string& id, std::string_view reason);
+  // The successor and the backup of the last request's offer, unless that was cancelled.
+  absl::StatusOr<std::optional<Promotion>> StandingOffer();
   absl::StatusOr<bool> IsDecided(const std::string& id);
   // False if the bucket has no conditional put.
   absl::StatusOr<bool> IsExclusive();

@@ -17,7 +17,7 @@ class UnloggedDataLoader {
     if (promotion.successor != 0) RETURN_IF_ERROR(found.status());
     bool has_raw = false, has_etcd_keys = false, is_final = false;
     if (promotion.backup.ts != 0) {
-      WarnIfFinalBackupIsGone(*found, promotion.backup);
+      if (found->empty() || found->front().ts < promotion.backup.ts) WarnOfLoss(promotion.backup);
       is_final = standby().raw_ts == promotion.backup.ts;  // The handshake has loaded its raw keys.
     }
     for (const Manifest& backup : std::move(found).value_or(std::vector<Manifest>())) {
@@ -30,8 +30,10 @@ class UnloggedDataLoader {
           present.ok() ? repository_.ReadDetails(backup) : present;
       if (StandbyRun::MayPass(details.status())) return details.status();
       if (!details.ok()) {
-        progress_.Warn(fmt::format("the raw keys and etcd keys of backup {} cannot be used: {}",
-                                   backup.name, Message(details.status())));
+        progress_.Warn(fmt::format("the {}etcd keys of backup {} cannot be used: {}",
+                                   gives_raw ? "raw keys and " : "", backup.name,
+                                   Message(details.status())));
+        if (backup.Id() == promotion.backup) WarnOfLoss(promotion.backup);
         continue;
       }
       if (backup.has_etcd_keys && !std::exchange(has_etcd_keys, true))
@@ -82,10 +84,9 @@ class UnloggedDataLoader {
     return backups;
   }
 
-  void WarnIfFinalBackupIsGone(const std::vector<Manifest>& newest_first, const BackupId& final) {
-    if (!newest_first.empty() && newest_first.front().ts >= final.ts) return;
+  void WarnOfLoss(const BackupId& final) {
     progress_.Warn(fmt::format(
-        "backup {} is gone, so this cluster may lack the old primary's latest etcd keys. If "
+        "without backup {}, this cluster may lack the old primary's latest etcd keys. If "
         "applications keep keys in PD, copy them from the old primary before you switch back",
         final.name));
   }
