@@ -124,8 +124,8 @@ void Deployment::CheckRetention() {
   for (const client::Manifest& backup : backups_) {
     if (backup.ts <= last_full_ts || backup.ts > catalog.succession.EndOf(backup.generation))
       continue;
-    // It is there, but lacks a range that was deleted after the promotion's time.
-    if (catalog.abandoned.contains(backup.name)) continue;
+    // It lacks a range that was deleted after the promotion's time, so no restore would choose it.
+    if (!catalog.succession.Includes(backup)) continue;
     if (const absl::Status whole = catalog.Choose(backup.name, std::nullopt).status(); !whole.ok())
       world_.Violate("I60", fmt::format("pruning has taken a recent backup: {}", Message(whole)));
     else if (catalog.Find(backup.name)->ts != backup.ts)
