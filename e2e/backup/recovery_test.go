@@ -7,11 +7,13 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/oracle"
 
 	"e2e/process/cluster"
@@ -233,6 +235,14 @@ func TestLostPDAndQuorum(t *testing.T) {
 		t.Errorf("the safe point was %d, and is %d", safePoint, rebuilt)
 	}
 
+	// The client looks its stores up four times a minute, and gives up for good on one that is "not found".
+	id, err := strconv.ParseUint(second, 10, 64)
+	must(t, err)
+	s.await("the answer about a store that is late", func() bool {
+		_, err := client.KV.GetPDClient().GetStore(s.ctx, id)
+		require.NotContains(t, fmt.Sprint(err), "invalid store ID")
+		return strings.Contains(fmt.Sprint(err), "has not registered")
+	})
 	s.refuses("store "+second+" has not registered", "recover-quorum", "--yes", "--lost", first)
 	contains(t, s.ctl("recover-quorum", "--yes", "--lost", first+","+second), "that lost all data: 0")
 	s.holds(table, s.txn())

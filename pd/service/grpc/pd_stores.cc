@@ -107,21 +107,26 @@ void PutStore(Cluster* cluster, const pdpb::PutStoreRequest& request,
       });
 }
 
+// After "invalid store ID", client-go never uses that store again.
+absl::Status UnknownStoreError(const ClusterState& state, StoreId id) {
+  return AskToRegisterAgain(state, id).ok()
+             ? NotFound("invalid store ID {}, not found", id.value)
+             : NotFound("store {} has not registered since PD was rebuilt", id.value);
+}
+
 void GetStore(Cluster* cluster, const pdpb::GetStoreRequest& request,
               Reply<pdpb::GetStoreResponse> reply) {
   pdpb::GetStoreResponse r;
-  const bool found = cluster->Read([&](const ClusterState& s) {
-    const StoreInfo* store = s.stores.Find(StoreId(request.store_id()));
-    if (store == nullptr) return false;
+  const StoreId id(request.store_id());
+  const absl::Status found = cluster->Read([&](const ClusterState& s) {
+    const StoreInfo* store = s.stores.Find(id);
+    if (store == nullptr) return UnknownStoreError(s, id);
     *r.mutable_store() = store->meta;
     *r.mutable_stats() = store->stats;
-    return true;
+    return absl::OkStatus();
   });
-  if (!found) {
-    return reply.HeaderError(pdpb::UNKNOWN,
-                             fmt::format("invalid store ID {}, not found", request.store_id()),
-                             protocol::Reasons::STORE_NOT_FOUND);
-  }
+  if (!found.ok())
+    return reply.HeaderError(pdpb::UNKNOWN, Message(found), protocol::Reasons::STORE_NOT_FOUND);
   SendRead(cluster, std::move(reply), std::move(r));
 }
 
