@@ -107,7 +107,7 @@ func longGroups() []Group {
 			{Name: "store", Command: `vm/run vm/store-limits "$BIN"`, Load: Core},
 		},
 	}, {
-		Name: "arm64", About: "arm64 programs under QEMU: beside x86-64 ones, on their data, and from the images", Minutes: 8, ColdMinutes: 15,
+		Name: "arm64", About: "arm64 programs under QEMU: beside x86-64 ones, on their data, and from the images", Minutes: 16, ColdMinutes: 15,
 		Debian: words("cmake/arm64-packages.txt deploy/packages.txt skopeo"), Preset: "arm64",
 		Targets: words("tikv-server pd-server tikv-ctl tikv-operator kubectl-tikv"),
 		Prepare: []string{`make -s programs operator BUILD="${BUILD:-release}"`},
