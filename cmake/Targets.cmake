@@ -87,11 +87,12 @@ endfunction()
 #   SLOW "*Suite.Case:*Other*"  cases that are left out under sanitizers, which make them up to ninety times slower
 #   OPTIMIZE                    the test's own code is worth optimising; SLOW implies it
 #   UNSANITIZED "Suite.Case"    cases that need the release build's allocator
+#   UNEMULATED "Suite.Case"     cases that need more of the kernel than QEMU passes on in user mode
 function(tikv_test)
   if(NOT TIKV_TESTS)
     return()
   endif()
-  cmake_parse_arguments(A "OPTIMIZE" "NAME;PCH;TIMEOUT;SLOW;UNSANITIZED;ENVIRONMENT" "SOURCES;DEPS;ARGS" ${ARGN})
+  cmake_parse_arguments(A "OPTIMIZE" "NAME;PCH;TIMEOUT;SLOW;UNSANITIZED;UNEMULATED;ENVIRONMENT" "SOURCES;DEPS;ARGS" ${ARGN})
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
@@ -110,6 +111,8 @@ function(tikv_test)
   endif()
   if(TIKV_SANITIZE AND (A_SLOW OR A_UNSANITIZED))
     list(APPEND A_ARGS "--gtest_filter=-${A_SLOW}:${A_UNSANITIZED}")
+  elseif(CMAKE_CROSSCOMPILING AND A_UNEMULATED)
+    list(APPEND A_ARGS "--gtest_filter=-${A_UNEMULATED}")
   endif()
   add_test(NAME ${A_NAME} COMMAND ${A_NAME} ${A_ARGS} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(${A_NAME} PROPERTIES TIMEOUT ${A_TIMEOUT} ENVIRONMENT "${A_ENVIRONMENT}")

@@ -118,7 +118,7 @@ func longGroups() []Group {
 			{Name: "images", Command: "platforms/multi-platform-images " + native + ` "$BIN"`, Load: Core},
 		},
 	}, {
-		Name: "arm64-unit", About: "the unit tests for arm64, under QEMU", Minutes: 15, ColdMinutes: 20,
+		Name: "arm64-unit", About: "the unit tests for arm64, under QEMU", Minutes: 25, ColdMinutes: 20,
 		Debian: words("cmake/arm64-packages.txt"), Preset: "arm64", Unit: "^(proto|protocol|lib|raft|server|pd|client|backup|operator)_",
 	}, {
 		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 45, ColdMinutes: 2,

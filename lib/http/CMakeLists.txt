@@ -3,6 +3,7 @@ tikv_library(NAME lib_http COLD
   DEPS lib_base lib_env lib_tls absl::strings OpenSSL::SSL Threads::Threads)
 
 tikv_test(NAME lib_http_test
+  UNEMULATED "HttpTest.WhoGaveUpWhileWaitingIsNotServed"  # QEMU cuts TCP_INFO short.
   SOURCES admission_test.cc http_test.cc mutation_test.cc rate_limit_test.cc
   DEPS lib_http lib_env_posix)
 

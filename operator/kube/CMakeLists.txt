@@ -7,6 +7,7 @@ tikv_library(NAME operator_kube_testing COLD
   SOURCES testing/api_server.cc testing/apply.cc testing/object_store.cc
   DEPS operator_kube)
 tikv_test(NAME operator_kube_test
+  UNEMULATED "TransportTest.ExplainsWhyAPluginFailed"  # Under QEMU, posix_spawn does not report a failed exec.
   SOURCES client_test.cc config_test.cc controller_test.cc events_test.cc informer_test.cc
           lease_test.cc transport_test.cc
   DEPS operator_kube operator_kube_testing lib_env_posix lib_sim

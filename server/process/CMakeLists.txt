@@ -10,5 +10,6 @@ if(TCMALLOC AND NOT TIKV_SANITIZE)
 endif()
 
 tikv_test(NAME server_process_test UNSANITIZED "LargePages.WhatIsGivenBackStaysAway:Heap.GivesBack*"
+  UNEMULATED "LargePages.WhatIsGivenBackStaysAway"  # QEMU ignores the advice on huge pages.
   SOURCES cpu_profiler_test.cc heap_profile_test.cc own_memory_test.cc
   DEPS server_process lib_env_posix)
