@@ -190,8 +190,9 @@ var basicGroups = []Group{{
 
 // regressionSeeds once found bugs; `git log --grep SEED` tells which.
 func regressionSeeds(flags string, seeds ...int) (suites []Suite) {
+	mode := strings.NewReplacer("--", "_", " ", "_").Replace(flags) // One number is another run in each.
 	for _, n := range seeds {
-		suites = append(suites, sim(fmt.Sprint("seed_", n), fmt.Sprint(flags, " --seed ", n), Core))
+		suites = append(suites, sim(fmt.Sprint("seed", mode, "_", n), fmt.Sprint(flags, " --seed ", n), Core))
 	}
 	return suites
 }
