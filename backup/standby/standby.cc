@@ -186,7 +186,7 @@ class Follower {
     RETURN_IF_ERROR(run_.Advance());
     if (cluster_.clock().Now() < upkeep_at_) return absl::OkStatus();
     upkeep_at_ = cluster_.clock().Now() + std::chrono::minutes(1);
-    // A backup or a writer that has stalled across the switchover may have set one since.
+    // A backup or a writer that stalled across the switchover may have set a GC hold since.
     if (WasPrimary(state())) ReleasePrimarysHolds(token_);
     const uint64_t position = run_.standby().position;
     Pin(state().source, position, /*loading=*/false);
