@@ -125,8 +125,10 @@ void Http2Connection::OnConnected() {
   if (host_.tls == nullptr) return;
   const absl::Status started = WithoutFork(host_, [&] {
     const auto context = host_.tls->Current();
-    if (context.ok()) transport_->StartClientTls(**context, server_.host);
-    return context.status();
+    if (!context.ok()) return context.status();
+    transport_->StartClientTls(**context, server_.host);
+    certificate_fault_ = (*context)->FaultOfDates();
+    return absl::OkStatus();
   });
   if (!started.ok()) return Break(Message(started));
   Read();  // Which begins the handshake.
@@ -214,6 +216,10 @@ void Http2Connection::OnTimer() {
 }
 
 void Http2Connection::Break(std::string_view why) {
+  if (certificate_fault_ != nullptr && !established_) {
+    return Close(Unavailable("{}: {} (client certificate {}: {})", address_, why,
+                             host_.options.tls.cert_path, certificate_fault_));
+  }
   // That is all that a client sees of a server that wants TLS, or another certificate.
   const bool refused =
       state_ == State::kConnected && !established_ && armed() && transport_->handshaken();
