@@ -27,6 +27,11 @@ raftstore.pd-heartbeat-tick-interval = "1s"
 `})
 	t.Cleanup(c.Kill)
 	succeed(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("%s\n%s\n%s", c.PDs[0].Read("pd.log"), c.Stores[0].Read("tikv.log"), c.Stores[2].Read("tikv.log"))
+		}
+	})
 	succeed(t, c.WaitReplicated(ctx, c.Stores))
 	succeed(t, c.Split(ctx, "old-1000"))
 	client, full, value := rawClient(t, c), c.Stores[2], make([]byte, 100_000)

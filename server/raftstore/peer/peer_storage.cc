@@ -101,7 +101,9 @@ uint64_t PeerStorage::LastIndex() { return log_->LastIndex(region_id_); }
 
 absl::StatusOr<eraftpb::Snapshot> SnapshotOffer::Request(uint64_t min_index, uint64_t to) {
   if (snapshot_ != nullptr && snapshot_->header.metadata().index() >= min_index &&
-      Includes(snapshot_->header.metadata().conf_state(), to)) {
+      Includes(snapshot_->header.metadata().conf_state(), to) &&
+      std::ranges::count(snapshot_->recipients, to) == 0) {
+    snapshot_->recipients.push_back(to);
     used_ = true;
     return snapshot_->header;
   }

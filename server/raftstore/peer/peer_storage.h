@@ -20,12 +20,15 @@ namespace tikv::server {
 struct OutgoingSnapshot {
   eraftpb::Snapshot header;
   std::shared_ptr<const engine::Snapshot> data;
+  std::vector<uint64_t> recipients;  // Who has been offered it.
 };
 
 // The one snapshot that a replica holds ready for others.
 class SnapshotOffer {
  public:
-  // Unavailable until the store has taken one; remembers that one is wanted.
+  // Unavailable until the store has taken one; remembers that one is wanted.  Each attempt for a
+  // member gets a new one.  Otherwise a member that cannot take it would keep it alive, and with it
+  // all that this store has deleted since.
   absl::StatusOr<eraftpb::Snapshot> Request(uint64_t min_index, uint64_t to);
   // Whether the store should take one now.
   bool wanted() const { return wanted_; }

@@ -389,6 +389,33 @@ TEST(Heartbeat, SaysWhoLeadsAndWhoIsBehind) {
   EXPECT_TRUE(c.Until([&] { return c.at(1).heartbeats[1].pending_peers_size() == 0; }));
 }
 
+// An old one may hold data that is deleted by now, and too large for the recipient's disk.
+TEST(Snapshots, OneThatFailsIsTakenAnew) {
+  TestCluster c(4, 3);
+  const uint64_t leader = c.Leader();
+  uint64_t offered = 0;
+  c.drop = [&](const raft_serverpb::RaftMessage& m) {
+    if (m.message().msg_type() != eraftpb::MsgSnapshot) return false;
+    offered = m.message().snapshot().metadata().index();
+    return true;
+  };
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 4), "");
+  ASSERT_TRUE(c.Until([&] { return offered != 0; }));
+  ASSERT_EQ(c.Put("k", "v"), "");
+  EXPECT_TRUE(c.Until([&] { return offered == c.at(leader).log().LastIndex(1); }));
+}
+
+TEST(Snapshots, AMemberThatTakesNoneDoesNotStarveAnother) {
+  TestCluster c(5, 3);
+  c.Leader();
+  c.at(4).store().SetDiskUsage(DiskUsage::kAlreadyFull, /*room_to_reclaim=*/false);
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 4), "");
+  c.Tick(10);
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 5), "");
+  EXPECT_TRUE(c.Until([&] { return c.Put("k", "v").empty() && c.Stored(5, "k") == "v"; }));
+  EXPECT_EQ(c.Stored(4, "k"), "-");
+}
+
 TEST(Snapshots, OneWhosePlaceIsTakenIsNotWanted) {
   TestCluster c(1, 1);
   c.Leader();
