@@ -55,6 +55,10 @@ func TestMachines(t *testing.T) {
 	if err := node.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
+	k.sh(`kubectl wait --for=create --timeout=5m pod/basic-tikv-3
+	  kubectl wait --for=jsonpath='{.status.conditions[?(@.type=="PodScheduled")].reason}'=Unschedulable --timeout=1m pod/basic-tikv-3`)
+	t.Log("the replacements wait for a third node, until they may share one")
+	k.sh(`kubectl patch tikvcluster/basic --type=merge -p '{"spec": {"failover": {"repairColocation": false}}}'`)
 	k.until("another store in place of the one that was there", func() error {
 		now := k.storeNames()
 		if len(now) != 3 || slices.Equal(now, before) {
@@ -69,6 +73,7 @@ func TestMachines(t *testing.T) {
 
 	t.Logf("%s: back after all", node.Name)
 	k.sh("kubectl wait tikvcluster/basic --for=condition=ReplicasColocated --timeout=1m")
+	k.sh(`kubectl patch tikvcluster/basic --type=merge -p '{"spec": {"failover": {"repairColocation": true}}}'`)
 	k.check(node.PowerOn())
 	k.awaitApart("tikv")
 	k.stores(3)
