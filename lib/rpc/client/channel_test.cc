@@ -217,6 +217,7 @@ TEST_P(OvertakeTest, NothingOvertakesMessagesOfAnotherThread) {
 // A handler that pauses at once and resumes when told.
 class PauseTest : public ChannelTest {
  protected:
+  void TearDown() override { server_.reset(); }  // Its handlers use the members below.
   void RegisterMore() override {
     server_->RegisterStream("/t.T/Paused", [this](ServerStream stream, const CallContext&) {
       stream.Pause();
