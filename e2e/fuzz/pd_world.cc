@@ -103,7 +103,7 @@ void PdWorld::Process::Open(pd::meta::Identity identity, bool guarded) {
   CHECK_OK((*storage)->Initialize(std::move(identity), /*bootstrap=*/true));
   pd::MemberOptions options;
   options.config = Config();
-  if (guarded) options.config.security.member_cn = {""};  // Simulated calls have no certificate.
+  if (guarded) options.config.security.member_cn = {machine.name(), client.name()};
   options.deploy_path = "/";
   options.reported_version = options.own_version = "v8.5.4";
   options.seed = 1;
