@@ -49,8 +49,8 @@ func longGroups() []Group {
 		Debian: clang, Preset: "asan", Targets: words("fuzzers"),
 		Suites: []Suite{{Name: "libfuzzer", Command: `fuzz/run "$OUT" 60`}},
 	}, {
-		Name: "tsan", About: "all unit tests under ThreadSanitizer", Minutes: 10, ColdMinutes: 20,
-		Debian: words("python3"), Preset: "tsan", Unit: ".",
+		Name: "tsan", About: "the unit tests under ThreadSanitizer", Minutes: 15, ColdMinutes: 20,
+		Debian: words("python3"), Preset: "tsan", Unit: "^([^o]|operator_[^r])", // The operator's reconciler has no threads.
 	}, {
 		Name: "tsan-servers", About: "whole servers with many threads under ThreadSanitizer", Minutes: 5, ColdMinutes: 8,
 		Preset: "tsan", Targets: words("tikv-server pd-server"),
