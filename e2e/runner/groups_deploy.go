@@ -52,14 +52,14 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-secrets", "deleting and editing what a cluster names", 7, "NamedObjects OlderCRDs"),
 	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines"),
-	kubernetes("k8s-backups", "backups and encryption", 6, "Backups"),
-	kubernetes("k8s-standby", "a continuous backup, a standby and its promotion", 8, "Standby"),
+	withBucket(kubernetes("k8s-backups", "backups and encryption", 6, "Backups")),
+	withBucket(kubernetes("k8s-standby", "a continuous backup, a standby and its promotion", 8, "Standby")),
 	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries"),
 	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3")),
 	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4"))),
 	withTool("helm4", fromRelease(kubernetes("k8s-gitops", "the charts as dependencies and as rendered manifests", 8,
 		"Helm3InOtherTools Helm4InOtherTools"))),
-	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production")),
+	withBucket(withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production"))),
 	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease")),
 	fromLegacyRelease(kubernetes("k8s-upgrade-0.1", "upgrading the operator and the charts of the last 0.1.0", 8, "FromRelease Helm3")),
 }
@@ -89,6 +89,12 @@ func fromLegacyRelease(g Group) Group {
 	for i := range g.Suites {
 		g.Suites[i].Args = `-released-bin="$(../setup/release f95588e)" -released-commit=f95588e`
 	}
+	return g
+}
+
+// withBucket installs the S3 server beforehand, since the test bed cannot download it.  Without an installer, the tests skip.
+func withBucket(g Group) Group {
+	g.Prepare = slices.Concat(g.Prepare, []string{"! e2e/k8s/possible || e2e/setup/s3-server minio || [ $? = 3 ]"})
 	return g
 }
 
