@@ -1,5 +1,4 @@
 // Channels and servers under TLS, and certificates that are replaced while both run.
-#include <absl/strings/match.h>
 #include <gtest/gtest.h>
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
@@ -9,7 +8,6 @@
 #include <memory>
 
 #include "lib/http/testing/certificates.h"
-#include "lib/rpc/client/pool.h"
 #include "lib/rpc/disconnect.h"
 #include "lib/rpc/stream_client.h"
 #include "lib/rpc/testing/fixtures.h"
@@ -93,20 +91,6 @@ TEST_F(TlsTest, BothSidesShowTheirCertificates) {
 }
 
 // A read took 4 KiB of a record, and the rest lay in OpenSSL until the client sent something else.
-TEST_F(TlsTest, TheDriversChannelNamesItsExpiredCertificate) {
-  Replace("servers");
-  http::TestCertificates own;
-  own.Replace("clients", {.seconds = -60});
-  files_.ca_path = own.ca_path();
-  Serve({});
-  LoopExecutor executor("client");
-  Http2ChannelPool pool({.tls = {certificates_.ca_path(), own.cert_path(), own.key_path(), {}}},
-                        &executor);
-  const absl::Status refused = Echo(pool);
-  EXPECT_TRUE(absl::IsUnavailable(refused)) << refused;
-  EXPECT_TRUE(absl::EndsWith(refused.message(), own.cert_path() + ": it has expired)")) << refused;
-}
-
 TEST_F(TlsTest, AMessageInOneLargeRecordIsAnswered) {
   Replace("one");
   Serve({});

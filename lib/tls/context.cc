@@ -5,7 +5,6 @@
 #include <openssl/ssl.h>
 
 #include <algorithm>
-#include <ctime>
 #include <string_view>
 #include <vector>
 
@@ -158,13 +157,6 @@ bool Context::TrustsItself() const {
   }
   ERR_clear_error();
   return trusted;
-}
-
-const char* Context::FaultOfDates() const {
-  if (pem_.cert.empty()) return nullptr;
-  const int64_t now = std::time(nullptr);
-  if (now < validity_.certificate.start) return "it is not valid yet";
-  return now >= validity_.certificate.expiry ? "it has expired" : nullptr;
 }
 
 void Context::CopyTo(SSL_CTX* other) const {

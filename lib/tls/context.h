@@ -50,8 +50,6 @@ class Context {
   const CertificateValidity& validity() const { return validity_; }
   // Whether its certificate's chain leads to one of its authorities, whatever the dates.
   bool TrustsItself() const;
-  // Why peers refuse the dates of its certificate now, as a static text, or null.
-  const char* FaultOfDates() const;
 
  private:
   explicit Context(ssl_ctx_st* native) : native_(native) {}

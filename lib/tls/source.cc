@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,14 +52,22 @@ absl::StatusOr<Pem> ReadParts(const Files& files, Pem pem) {
 
 // Why peers that accept `current` would refuse `next`, or null.
 const char* FaultOfRenewal(const Context& current, const Context& next) {
-  if (current.FaultOfDates() != nullptr) return nullptr;
-  if (const char* fault = next.FaultOfDates()) return fault;
+  if (FaultOfDates(current) != nullptr) return nullptr;
+  if (const char* fault = FaultOfDates(next)) return fault;
   // A file that is cut between two certificates looks whole.
   const bool breaks_chain = !next.TrustsItself() && current.TrustsItself();
   return breaks_chain ? "its chain no longer leads to a certificate in the CA file" : nullptr;
 }
 
 }  // namespace
+
+const char* FaultOfDates(const Context& context) {
+  if (context.pem().cert.empty()) return nullptr;
+  const ValidityPeriod& period = context.validity().certificate;
+  const int64_t now = std::time(nullptr);
+  if (now < period.start) return "it is not valid yet";
+  return now >= period.expiry ? "it has expired" : nullptr;
+}
 
 Source::Source(SourceOptions options) : options_(std::move(options)) {
   const MutexLock lock(&mutex_);

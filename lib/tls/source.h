@@ -54,4 +54,7 @@ class Source {
 // without a certificate only connects to others with them.
 absl::Status CheckFiles(const Files& files, Side side);
 
+// Why peers refuse the dates of its certificate now, as a static text, or null.
+const char* FaultOfDates(const Context& context);
+
 }  // namespace tikv::tls

@@ -1,4 +1,5 @@
 // Both kinds of channels against our server.
+#include <absl/strings/match.h>
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -9,6 +10,7 @@
 #include "lib/base/status.h"
 #include "lib/base/testing_ports.h"
 #include "lib/env/executor.h"
+#include "lib/http/testing/certificates.h"
 #include "lib/rpc/client/pool.h"
 #include "lib/rpc/testing/fixtures.h"
 
@@ -448,6 +450,21 @@ TEST_P(ChannelTest, KeepaliveEndsCallsToAServerThatHangs) {
   EXPECT_TRUE(channel->UnaryAndWait("/t.T/Hang", "", {}).ok());
   EXPECT_TRUE(absl::IsUnavailable(channel->UnaryAndWait("/t.T/Hang", "now", {}).status()));
   released.Set(true);
+}
+
+TEST(Http2Channel, NamesItsExpiredCertificate) {
+  http::TestCertificates theirs, own;
+  theirs.Replace("servers");
+  own.Replace("clients", {.seconds = -60});
+  Server server({.tls = {own.ca_path(), theirs.cert_path(), theirs.key_path(), {}}});
+  const std::string address =
+      fmt::format("127.0.0.1:{}", server.Listen(ReserveTestAddress()).value());
+  LoopExecutor executor("client");
+  Http2ChannelPool pool({.tls = {theirs.ca_path(), own.cert_path(), own.key_path(), {}}},
+                        &executor);
+  const absl::Status refused = pool.Get(address)->UnaryAndWait("/t.T/Echo", "", {}).status();
+  EXPECT_TRUE(absl::IsUnavailable(refused)) << refused;
+  EXPECT_TRUE(absl::EndsWith(refused.message(), own.cert_path() + ": it has expired)")) << refused;
 }
 
 INSTANTIATE_TEST_SUITE_P(Pools, ChannelTest, ::testing::Bool());

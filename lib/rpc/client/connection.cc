@@ -127,7 +127,7 @@ void Http2Connection::OnConnected() {
     const auto context = host_.tls->Current();
     if (!context.ok()) return context.status();
     transport_->StartClientTls(**context, server_.host);
-    certificate_fault_ = (*context)->FaultOfDates();
+    certificate_fault_ = tls::FaultOfDates(**context);
     return absl::OkStatus();
   });
   if (!started.ok()) return Break(Message(started));

@@ -84,7 +84,8 @@ class Http2Connection final : private EventSource,
   std::map<int32_t, std::shared_ptr<Http2Call>> calls_;  // By stream id.
   std::string output_;
   size_t written_ = 0;  // Of `output_`.
-  const char* certificate_fault_ = nullptr;  // Of our own.  Only the server can tell if it matters.
+  // Of our own certificate.  Only the server can tell whether it matters.
+  const char* certificate_fault_ = nullptr;
   bool watches_space_ = false;
   bool established_ = false;
   bool retired_ = false;
