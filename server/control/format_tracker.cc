@@ -31,6 +31,11 @@ FormatTracker::FormatTracker(engine::KvEngine* engine, Executor* strand,
       on_change_(std::move(on_change)),
       recorded_(ReadRecordedFormat(*engine).value_or(0)) {}
 
+int FormatTracker::in_force() const {
+  const int known = usable_, recorded = recorded_;
+  return known == 0 && recorded >= kLockCareFormat ? recorded : known;
+}
+
 absl::Status FormatTracker::OnReply(int format) {
   if (format == 0) {
     if (next_poll_ == TimerId::kNone) PollStores();

@@ -31,6 +31,9 @@ class FormatTracker {
 
   // The format that features may use; 0 while it is unknown, as after a start.  Thread-safe.
   int usable() const { return usable_; }
+  // The same, but until PD has answered, the recorded format if that has safeguards: a store must
+  // not write locks without them because it has restarted.  Thread-safe.
+  int in_force() const;
   // As ReadRecordedFormat.
   int recorded() const { return recorded_; }
 
@@ -50,7 +53,7 @@ class FormatTracker {
   const std::function<void(Callback<Stores>)> list_stores_;
   const std::function<void(int)> on_change_;
   std::atomic<int> usable_{0};
-  int recorded_;
+  std::atomic<int> recorded_;
   TimerId next_poll_ = TimerId::kNone;  // Set while PD names no format.
   bool listing_ = false;
   int oldest_peer_ = 0;  // The lowest format in OnPeer since the latest list was asked for.

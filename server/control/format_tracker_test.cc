@@ -40,6 +40,8 @@ TEST_F(FormatTrackerTest, RecordsTheHighestFormatButWaitsForPdAfterARestart) {
   const FormatTracker restarted(engine_.get(), strand_.get(), nullptr, nullptr);
   EXPECT_EQ(restarted.recorded(), kCurrentFormat);
   EXPECT_EQ(restarted.usable(), 0);
+  EXPECT_EQ(restarted.in_force(), kCurrentFormat);
+  EXPECT_EQ(tracker_.in_force(), 1);
 }
 
 TEST_F(FormatTrackerTest, FollowsTheOldestStoreUnderALegacyLeader) {

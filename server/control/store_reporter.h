@@ -65,8 +65,8 @@ class StoreReporter {
 
   // Whether the last exchange with PD worked.
   bool connected() const { return connected_; }
-  // See FormatTracker::usable.  From any thread.
-  int cluster_format() const { return format_.usable(); }
+  // See FormatTracker::in_force.  From any thread.
+  int cluster_format() const { return format_.in_force(); }
   // See FormatTracker::OnPeer.
   void OnPeer(const metapb::Store& store) { format_.OnPeer(store); }
   // Each report has them, and a new kind brings the next one forward.  From any thread.
