@@ -31,8 +31,8 @@ class FormatTracker {
 
   // The format that features may use; 0 while it is unknown, as after a start.  Thread-safe.
   int usable() const { return usable_; }
-  // The same, but until PD has answered, the recorded format if that has safeguards: a store must
-  // not write locks without them because it has restarted.  Thread-safe.
+  // Like usable(), but while that is unknown, the recorded format if its locks have commit floors.
+  // A store that has just restarted must not write locks without one.  Thread-safe.
   int in_force() const;
   // As ReadRecordedFormat.
   int recorded() const { return recorded_; }
