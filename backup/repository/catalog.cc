@@ -319,7 +319,8 @@ std::vector<const Manifest*> Catalog::Expired(
   std::vector<const Manifest*> expired;
   if (intact == 0) return expired;
   // An increment that is still running may complete at any moment.
-  for (const auto& [name, backup] : unfinished) {
+  for (const auto& entry : unfinished) {
+    const Manifest& backup = entry.second;
     if (backup.incremental() && backup.ts > oldest_kept) kept.insert(backup.base.name);
   }
   std::set<uint64_t> kept_orphans;  // By their full backups, which may be unreadable only for now.

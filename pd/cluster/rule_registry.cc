@@ -47,7 +47,7 @@ absl::Status CheckNewRules(const ClusterState& state, const std::vector<RulePtr>
 std::set<KeyRange> BoundedRanges(const std::vector<RulePtr>& rules) {
   std::set<KeyRange> ranges;
   for (const RulePtr& rule : rules) {
-    if (!rule->start.empty() || !rule->end.empty()) ranges.emplace(rule->start, rule->end);
+    if (!rule->start.empty() || !rule->end.empty()) ranges.insert({rule->start, rule->end});
   }
   return ranges;
 }

@@ -60,7 +60,7 @@ uint64_t ReadBarrier::BelowHolds(uint64_t ts) {
 
 uint64_t ReadBarrier::Shard::BelowHolds(uint64_t ts) const {
   const MutexLock lock(&mutex_);
-  for (const auto& [region, hold] : by_region_) ts = std::min(ts, hold->bound_);
+  for (const auto& entry : by_region_) ts = std::min(ts, entry.second->bound_);
   return ts;
 }
 
