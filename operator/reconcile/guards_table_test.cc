@@ -61,17 +61,18 @@ class SingleGuard : public testing::Test {
 TEST_F(SingleGuard, OfAStoreThatLeaves) {
   Leaves(seen_.stores[0]);
   seen_.kv_groups[0].spec.replicas = 4;
-  const auto zones = [](Observed& s) {
-    for (size_t i = 0; i < 5; ++i) s.pd->stores[i].labels["zone"] = std::to_string(i % 3);
-    s.pd->stores[3].available_bytes = 0;
-  };
+  for (size_t i = 0; i < 5; ++i) {
+    seen_.nodes[kFirstStore + i].meta.labels["topology.kubernetes.io/zone"] =
+        seen_.pd->stores[i].labels["zone"] = std::to_string(i % 3);
+  }
   const auto three_leave = [](Observed& s) {
     Leaves(s.stores[1]);
     Leaves(s.stores[2]);
     s.kv_groups[0].spec.replicas = 2;
   };
   ExpectHeld("EvictLeaders",
-             {{"its zone is full", zones},
+             {{"its zone is full", [](Observed& s) { s.pd->stores[3].available_bytes = 0; }},
+              {"an unlabeled one", [](Observed& s) { s.pd->stores[4].labels.clear(); }},
               {"too few stay", three_leave},
               {"a removal", [](Observed& s) { s.stores[1].status.removal.emplace(); }},
               {"a restart", [](Observed& s) { s.stores[1].status.eviction.emplace(); }}});
