@@ -51,6 +51,7 @@ func helmLifeCycle(t *testing.T, major int) {
 	}
 	k.leavesClusterAlone("a failed upgrade of the operator, then a good one", func() {
 		k.failsWith("has been rolled back", upgradeOperator+"--atomic --timeout=30s --set image.tag="+nextPatch)
+		require.NotContains(k, k.sh("kubectl get validatingadmissionpolicies -o yaml"), "not-undoing-the-upgrade")
 		k.sh(upgradeOperator + "; helm test" + operatorRelease)
 	})
 	// The CRDs of 0.1.0 lack backup.only, and those of 0.2.0 a tenant's readOnly.

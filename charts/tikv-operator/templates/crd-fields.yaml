@@ -14,18 +14,19 @@ items.  CEL has no recursion and no local variables, so this template recurses, 
 {{- end }}
 
 {{/*
-As a hook, the policy stays with the CRDs when the release goes back to an older chart or is uninstalled.  It also
-comes only after an upgrade has succeeded, so that --atomic can undo a failed upgrade from a chart without it.
+As a hook, the policy stays with the CRDs when the release goes back to an older chart or is uninstalled.  Takes a list
+of the root context and the hook's events.
 */}}
 {{- define "tikv-operator.fieldGuardMetadata" -}}
 name: tikv-crds
-labels: {{- include "tikv-operator.labels" . | nindent 2 }}
+labels: {{- include "tikv-operator.labels" (first .) | nindent 2 }}
 annotations:
-  helm.sh/hook: post-install,post-upgrade,post-rollback
+  helm.sh/hook: {{ last . }}
   helm.sh/hook-delete-policy: before-hook-creation
 {{- end }}
 
-{{- if and .Values.deletionGuard.enabled .Values.crds.create }}
+{{/* Takes a list of the root context, a chart whose CRDs are let through (or ""), and the hook's events. */}}
+{{- define "tikv-operator.fieldGuard" -}}
 # When a CRD loses a field, the API server erases it from each object at the next write.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -37,6 +38,10 @@ spec:
       - {apiGroups: [apiextensions.k8s.io], apiVersions: [v1], resources: [customresourcedefinitions], operations: [UPDATE]}
   matchConditions:
     - {name: ours, expression: oldObject.spec.group == 'tikv.org'}
+    {{- with index . 1 }}
+    - name: not-undoing-the-upgrade
+      expression: {{ printf "object.metadata.?labels[?'helm.sh/chart'].orValue('') != %q" . | quote }}
+    {{- end }}
   validations:
     - expression: |-
         dyn(oldObject).spec.versions.all(old, dyn(object).spec.versions.all(new, old.name != new.name ||
@@ -46,11 +51,26 @@ spec:
         an older CRD would erase fields of running clusters, so the newer one stays. To go back to an older operator,
         run `helm upgrade` with its chart and `--set crds.create=false`; see "Rolling back with Helm" in docs/operate/upgrading.md
       reason: Forbidden
+{{- end }}
+
+{{- if and .Values.deletionGuard.enabled .Values.crds.create }}
+{{- $afterSuccess := "post-install,post-upgrade,post-rollback" }}
+{{ include "tikv-operator.fieldGuard" (list . "" $afterSuccess) }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
-metadata: {{- include "tikv-operator.fieldGuardMetadata" . | nindent 2 }}
+metadata: {{- include "tikv-operator.fieldGuardMetadata" (list . $afterSuccess) | nindent 2 }}
 spec:
   policyName: tikv-crds
   validationActions: [Deny]
+
+{{- /* Until an upgrade has succeeded, the CRDs may return to the chart that it started from, as --atomic needs. */}}
+{{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" "tikv-crds" }}
+{{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "tikvclusters.tikv.org" }}
+{{- $installed := dig "metadata" "labels" "helm.sh/chart" "" $crd }}
+{{- if and $installed (ne $installed (get (include "tikv-operator.labels" . | fromYaml) "helm.sh/chart")) }}
+---
+{{ include "tikv-operator.fieldGuard" (list . $installed "pre-upgrade") }}
+{{- end }}
+{{- end }}
 {{- end }}
