@@ -68,6 +68,7 @@ rocksdb::Options PortableOptions(rocksdb::Env* env) {
 }
 
 // No checksum covers the footer, and RocksDB allocates as much as the two block handles in it say.
+// Under a format version below 2, it would also misread the sizes of compressed blocks.
 absl::Status CheckFooter(const File& file, uint64_t size) {
   constexpr size_t kFooterBytes = 53, kVersionAt = 41, kMagicAt = 45;
   constexpr uint64_t kBlockBasedMagic = 0x88e241b785f4cff7;
@@ -75,9 +76,9 @@ absl::Status CheckFooter(const File& file, uint64_t size) {
   if (size < kFooterBytes) return DataLoss("it is too short for a table file");
   RETURN_IF_ERROR(file.ReadAt(size - kFooterBytes, footer.data(), kFooterBytes).status());
   std::string_view handles = std::string_view(footer).substr(1);
-  bool valid = footer.front() != rocksdb::kNoChecksum &&
-               GetLittle64(std::string_view(footer).substr(kMagicAt)) == kBlockBasedMagic &&
-               GetLittle32(std::string_view(footer).substr(kVersionAt)) <= 5;
+  const uint32_t version = GetLittle32(std::string_view(footer).substr(kVersionAt));
+  bool valid = footer.front() != rocksdb::kNoChecksum && version >= 2 && version <= 5 &&
+               GetLittle64(std::string_view(footer).substr(kMagicAt)) == kBlockBasedMagic;
   for (int i = 0; i < 4; ++i) valid = valid && GetVarint(&handles).value_or(size) < size;
   return valid ? absl::OkStatus()
                : DataLoss(
