@@ -29,6 +29,7 @@ tikv_test(NAME lib_rpc_test
           listener_test.cc method_metrics_test.cc mutation_test.cc read_size_test.cc
           request_rules_test.cc stream_client_test.cc stream_peers_test.cc tls_test.cc
           output_budget_test.cc timeouts_test.cc together_test.cc unfinished_test.cc wire_test.cc
-  DEPS lib_rpc lib_rpc_client lib_rpc_metrics)
+  DEPS lib_rpc lib_rpc_client lib_rpc_metrics
+  ENVIRONMENT "LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_SOURCE_DIR}/cmake/lsan-cares.supp")
 
 add_subdirectory(sim)
