@@ -3,5 +3,5 @@ tikv_library(NAME lib_tls COLD
   DEPS lib_base OpenSSL::SSL)
 
 tikv_test(NAME lib_tls_test
-  SOURCES peer_test.cc source_test.cc
+  SOURCES context_test.cc peer_test.cc source_test.cc
   DEPS lib_tls)

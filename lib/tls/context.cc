@@ -87,6 +87,11 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
   SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
   SSL_CTX_set_security_level(native, kSecurityLevel);
   SSL_CTX_set_options(native, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+  // No session can be resumed, so each connection's chain is verified.  OpenSSL would hand out
+  // tickets, and abort the handshake of a client that brings one back.
+  SSL_CTX_set_options(native, SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(native, 0);
+  SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   if (has_cert) {
     RETURN_IF_ERROR(About("certificate", files.cert_path, made->UseChain(pem.cert)));
     RETURN_IF_ERROR(About("private key", files.key_path, made->UseKey(pem.key)));

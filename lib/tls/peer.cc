@@ -91,7 +91,6 @@ absl::StatusOr<Peer> AdmitClient(const SSL* session, const Files& files) {
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     peer.expiry = std::min(peer.expiry, PeriodOf(sk_X509_value(chain, i)).expiry);
   }
-  // A resumed session is not verified again.
   if (peer.SecondsLeft() <= 0) return PermissionDenied("it has expired");
   if (!Allows(files, peer.name, peer.alt_names)) return PermissionDenied("its name is not allowed");
   return peer;
