@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "lib/env/posix/rewrite_file.h"
 
 namespace tikv::server {
 namespace {
@@ -84,7 +85,7 @@ absl::Status LiveConfig::Persist(std::string_view changes) {
   if (absl::IsNotFound(text.status())) text = "";
   RETURN_IF_ERROR(text.status());
   ASSIGN_OR_RETURN(const std::string edited, config::PutIntoToml(*text, changes, *live_.Get()));
-  return WriteFileAtomic(files_, path, edited);
+  return RewriteFile(path, edited);
 }
 
 // Only what may change online is taken over; the rest waits for the next start.

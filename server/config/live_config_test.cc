@@ -3,6 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
 
 #include "lib/base/status.h"
 #include "lib/env/posix/file_system.h"
@@ -39,6 +43,23 @@ TEST_F(LiveConfigTest, PersistingChangesOnlyTheKeysInTheFile) {
   ASSERT_TRUE(live.Change(R"({"log.level": "warn"})", false).ok());
   EXPECT_THAT(Text("tikv.toml"), HasSubstr("level = \"info\""));
   EXPECT_THAT(live.Json(), HasSubstr("\"region-split-size\": \"32MiB\""));
+}
+
+TEST_F(LiveConfigTest, PersistingKeepsTheLinkTheModeAndTheOwner) {
+  const std::string link = JoinPath(dir_, "tikv.toml"), target = JoinPath(dir_, "managed.toml");
+  const uid_t owner = geteuid() == 0 ? 65534 : geteuid();
+  ASSERT_TRUE(WriteFileAtomic(&files_, target, "# mine\n").ok());
+  ASSERT_EQ(chown(target.c_str(), owner, getegid()), 0);
+  ASSERT_EQ(chmod(target.c_str(), 0640), 0);
+  std::filesystem::create_symlink("managed.toml", link);
+  ASSERT_TRUE(LiveConfig(config_, link, &files_).Change(R"({"log.level": "warn"})", true).ok());
+  EXPECT_TRUE(std::filesystem::is_symlink(link));
+  EXPECT_THAT(Text("managed.toml"), HasSubstr("level = \"warn\""));
+  struct stat now = {};
+  ASSERT_EQ(stat(target.c_str(), &now), 0);
+  EXPECT_EQ(now.st_mode & ALLPERMS, 0640U);
+  EXPECT_EQ(now.st_uid, owner);
+  EXPECT_EQ(files_.List(dir_)->size(), 2U);
 }
 
 TEST_F(LiveConfigTest, WithoutAFileLastTikvTomlIsChanged) {
