@@ -1,11 +1,13 @@
 // pd-server.
 #include <cstdio>
 
+#include "lib/env/posix/open_files.h"
 #include "pd/node/node.h"
 #include "pd/node/options.h"
 
 int main(int argc, char** argv) {
   using tikv::pd::CommandLine;
+  tikv::FillStandardStreams();
   CommandLine command = tikv::pd::ParseCommandLine(argc, argv);
   if (command.action != CommandLine::Action::kRun) {
     const bool good = command.action == CommandLine::Action::kPrint;

@@ -8,6 +8,7 @@
 
 int main(int argc, char** argv) {
   using tikv::server::CommandLine;
+  tikv::FillStandardStreams();
   tikv::RaiseOpenFilesLimit();
   // Debian's abseil would take a global lock, and often a stack trace, for each mutex inside gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/base/status.h"
+#include "lib/env/posix/open_files.h"
 
 namespace tikv {
 namespace {
@@ -20,6 +21,16 @@ class PosixFileSystemTest : public ::testing::Test {
   PosixFileSystem fs_;
   std::string dir_;
 };
+
+TEST(OpenFilesDeathTest, NoFileTakesTheNumberOfAClosedStream) {
+  const auto next_descriptor = [] {
+    close(STDIN_FILENO);
+    close(STDERR_FILENO);
+    FillStandardStreams();
+    return open("/", O_RDONLY);
+  };
+  EXPECT_EXIT(_exit(next_descriptor() > STDERR_FILENO ? 0 : 1), ::testing::ExitedWithCode(0), "");
+}
 
 TEST_F(PosixFileSystemTest, WritesAndReadsAtOffsets) {
   auto file = *fs_.Open(Path("f"), OpenOptions::CreateNew());

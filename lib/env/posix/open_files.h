@@ -1,7 +1,9 @@
-// The process's limit of open files.
+// The process's open files.
 #pragma once
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <cstdint>
 
@@ -21,6 +23,16 @@ inline uint64_t RaiseOpenFilesLimit() {
     setrlimit(RLIMIT_NOFILE, &limit);  // If it fails, the old limit holds.
   }
   return OpenFilesLimit();
+}
+
+// Puts /dev/null in the place of a standard stream that is closed.  A data file would otherwise get
+// its number, and with it the messages.
+inline void FillStandardStreams() {
+  int lowest = 0;
+  do {
+    lowest = open("/dev/null", O_RDWR);
+  } while (lowest >= 0 && lowest <= STDERR_FILENO);
+  if (lowest >= 0) close(lowest);
 }
 
 }  // namespace tikv
