@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <string_view>
@@ -67,6 +68,30 @@ absl::Status About(std::string_view part, const std::string& path, const absl::S
   return Annotate(status, fmt::format("{}{}{}", part, path.empty() ? "" : " ", path));
 }
 
+// A server with a CA shows its certificate to the other servers, which would refuse these.
+absl::Status CheckServesBothSides(X509* certificate) {
+  if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, /*ca=*/0) != 1 ||
+      X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, /*ca=*/0) != 1) {
+    return InvalidArgument(
+        "servers connect to each other, so its key usage must allow serverAuth and clientAuth");
+  }
+  return Identify(certificate).status();
+}
+
+// Makes a server name its authorities, by which clients with several certificates choose one.
+absl::Status AnnounceAuthorities(SSL_CTX* native) {
+  constexpr int kMostNames = 100;  // Java refuses a handshake message above 32 KiB.
+  STACK_OF(X509_OBJECT)* all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(native));
+  bool has_root = false;
+  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
+    X509* authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
+    has_root |= X509_self_signed(authority, /*verify_signature=*/0) == 1;
+    if (sk_X509_OBJECT_num(all) <= kMostNames) SSL_CTX_add_client_CA(native, authority);
+  }
+  return has_root ? absl::OkStatus()
+                  : InvalidArgument("it has no self-signed certificate: add the root CA's");
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, const Files& files,
@@ -101,9 +126,10 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
   if (has_ca || !server) {
     SSL_CTX_set_verify(native, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }
-  if (has_ca && server) {  // It shows this certificate to the other servers, which would refuse it.
-    RETURN_IF_ERROR(
-        About("certificate", files.cert_path, Identify(SSL_CTX_get0_certificate(native)).status()));
+  if (has_ca && server) {
+    RETURN_IF_ERROR(About("CA certificate", files.ca_path, AnnounceAuthorities(native)));
+    RETURN_IF_ERROR(About("certificate", files.cert_path,
+                          CheckServesBothSides(SSL_CTX_get0_certificate(native))));
   }
   if (has_cert) made->validity_ = ValidityOf(native);
   if (prepare) prepare(native);

@@ -1,5 +1,6 @@
 #include "lib/tls/context.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <openssl/ssl.h>
 
@@ -10,6 +11,8 @@
 
 namespace tikv::tls {
 namespace {
+
+using ::testing::HasSubstr;
 
 using SslPtr = std::unique_ptr<SSL, decltype(&SSL_free)>;
 using SessionPtr = std::unique_ptr<SSL_SESSION, decltype(&SSL_SESSION_free)>;
@@ -45,6 +48,8 @@ class ContextTest : public ::testing::TestWithParam<int> {
     EXPECT_EQ(SSL_write(server.get(), "x", 1), 1);
     EXPECT_EQ(SSL_read(client.get(), &byte, 1), 1);
     EXPECT_NE(SSL_get0_verified_chain(server.get()), nullptr);
+    const STACK_OF(X509_NAME)* announced = SSL_get0_peer_CA_list(client.get());
+    EXPECT_EQ(sk_X509_NAME_num(announced), 1);
     SSL_shutdown(client.get());  // A session that ends abruptly is not offered again.
     SSL_shutdown(server.get());
     return {SSL_get1_session(client.get()), SSL_SESSION_free};
@@ -66,6 +71,26 @@ TEST_P(ContextTest, TheTicketOfAnOlderReleaseIsIgnored) {
   const SessionPtr ticket = Connect(*older, nullptr);
   ASSERT_TRUE(SSL_SESSION_has_ticket(ticket.get()));
   Connect(*Load(Side::kServer), ticket.get());
+}
+
+TEST(ServerFilesTest, ACertificateMustServeBothSides) {
+  http::TestCertificates made;
+  const Files files{made.ca_path(), made.cert_path(), made.key_path()};
+  for (const char* usage : {"serverAuth", "clientAuth"}) {
+    made.Replace("one", {.usages = usage});
+    EXPECT_THAT(CheckFiles(files, Side::kServer).ToString(),
+                HasSubstr(files.cert_path + ": servers connect"));
+    EXPECT_EQ(CheckFiles(files, Side::kClient), absl::OkStatus());
+  }
+  made.Replace("one", {.usages = "serverAuth,clientAuth"});
+  EXPECT_EQ(CheckFiles(files, Side::kServer), absl::OkStatus());
+}
+
+TEST(ServerFilesTest, TheAuthoritiesMustIncludeARoot) {
+  http::TestCertificates made;
+  made.Replace("one");
+  const Files files{made.cert_path(), made.cert_path(), made.key_path()};
+  EXPECT_THAT(CheckFiles(files, Side::kServer).ToString(), HasSubstr("add the root"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, ContextTest, ::testing::Values(TLS1_2_VERSION, TLS1_3_VERSION));

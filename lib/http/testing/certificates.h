@@ -21,6 +21,7 @@ class TestCertificates {
     std::vector<std::string> common_names = {"tikv"};
     std::string alt_names = "IP:127.0.0.1,DNS:tikv";
     long seconds = 3600;  // Until it expires.
+    std::string usages;   // Extended key usages; without them, all are allowed.
   };
 
   TestCertificates() {
@@ -82,6 +83,7 @@ class TestCertificates {
       Extend(x, NID_basic_constraints, "critical,CA:TRUE");
     } else {
       Extend(x, NID_subject_alt_name, holder.alt_names.c_str());
+      if (!holder.usages.empty()) Extend(x, NID_ext_key_usage, holder.usages.c_str());
     }
     X509_sign(x, issuer == nullptr ? made.key.get() : issuer->key.get(), EVP_sha256());
     return made;
