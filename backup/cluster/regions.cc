@@ -202,6 +202,12 @@ absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const Rang
   return absl::OkStatus();
 }
 
+absl::Status ReachAllRegions(ClusterLink* cluster) {
+  return VisitInParallel(cluster, {}, [&](const RegionLeader& leader, const KeyRange&) {
+    return FirstLocks(cluster, leader).status();
+  });
+}
+
 absl::Status EndAllTransactions(ClusterLink* cluster, absl::FunctionRef<absl::Status()> check) {
   return VisitInParallel(
       cluster, {}, [&](const RegionLeader& leader, const KeyRange&) -> absl::Status {

@@ -46,6 +46,8 @@ absl::Status ClearFenced(ClusterLink* cluster, const std::string& part, const Ke
 // The same for ranges of user keys, which may span both kinds of data.
 absl::Status ClearKeys(ClusterLink* cluster, const std::string& part, const RangeSet& ranges,
                        uint64_t token);
+// Waits for an answer from every leader, which also replaces connections that have died in silence.
+absl::Status ReachAllRegions(ClusterLink* cluster);
 // Completes the transactions that have committed, and rolls all others back, until no lock is left.
 // `check`: as for SetFence.  REQUIRES: the whole cluster is fenced.
 absl::Status EndAllTransactions(ClusterLink* cluster, absl::FunctionRef<absl::Status()> check);

@@ -1,6 +1,7 @@
 #include "backup/log/handover.h"
 
 #include "backup/cluster/collector.h"
+#include "backup/cluster/regions.h"
 #include "backup/settings/etcd_keys.h"
 
 namespace tikv::client {
@@ -87,6 +88,7 @@ absl::Status Handover::Prepare() {
   if (request_.min_ts != 0) RETURN_IF_ERROR(cluster_.RaiseTimestamp(request_.min_ts));
   if (request_.needs_increment)
     RETURN_IF_ERROR(CreateBackup(&cluster_, &repository_, options_, &progress_).status());
+  RETURN_IF_ERROR(ReachAllRegions(&cluster_));  // Now, while writes go on.
   ASSIGN_OR_RETURN(const bool decided, handshake_.IsDecided(request_.id));
   return decided ? Cancelled("the standby has withdrawn its request") : absl::OkStatus();
 }

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"e2e/process/cluster"
+	"e2e/process/network"
 )
 
 // A pair is a primary and its standby, with the services that the manual asks for.
@@ -337,6 +338,28 @@ func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
 	p.catchUp()
 	contains(t, p.standby.pairs(), "a 2")
 	p.standby.refuses("is a standby", "txn", "put", "a", "3")
+}
+
+// It takes six seconds to notice such a connection, which is more than the primary may spend of this pause.
+func TestSwitchoverReplacesDeadConnectionsBeforeThePause(t *testing.T) {
+	t.Parallel()
+	url, wire := t.TempDir(), network.New(1)
+	t.Cleanup(wire.Close)
+	first := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url) + quickFeed, Network: wire})
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)))
+	region, err := first.RegionAt("a")
+	must(t, err)
+	stores, err := first.StoreStates()
+	must(t, err)
+	for _, store := range first.Stores {
+		if stores[store.Addrs[0]].ID == region.Leader.StoreID {
+			wire.Silence(network.Client, store.Name)
+		}
+	}
+	first.awaitLog(p.writers[first]) // The feed, which is never idle, has a new connection.
+	p.standby.ctl("standby", "switchover", url, "--max-pause=8s")
+	contains(t, p.standby.pairs(), "a 1")
 }
 
 func TestSwitchoverRefusesRawKeysThatNoBackupCanHave(t *testing.T) {
