@@ -222,6 +222,21 @@ TEST_F(HttpTest, KeepsConnectionsAlive) {
   EXPECT_TRUE(both.ends_with("later")) << both;
 }
 
+TEST_F(HttpTest, TakesAbsoluteTargetsAndEmptyLinesBetweenRequests) {
+  Wire wire(port_);
+  wire.Say("\r\nGET http://x:1/store/7/label/k?a=b://c HTTP/1.1\r\nHost: x\r\n\r\n\r\n");
+  EXPECT_TRUE(wire.ReadUntil("7|k|b://c").starts_with("HTTP/1.1 200 OK\r\n"));
+  wire.Say("GET http://x?/hello HTTP/1.1\r\nConnection: close\r\n\r\n");
+  EXPECT_TRUE(wire.ReadAll().starts_with("HTTP/1.1 404"));
+}
+
+TEST_F(HttpTest, EndsAnHttp10ConnectionAfterItsAnswer) {
+  Wire wire(port_);
+  wire.Say("GET /hello HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n");
+  EXPECT_NE(wire.ReadUntil("hello").find("Connection: close\r\n"), std::string::npos);
+  EXPECT_TRUE(wire.IsClosed());
+}
+
 TEST_F(HttpTest, AHandlerCanEndTheConnection) {
   Wire wire(port_);
   wire.Say("GET /goodbye HTTP/1.1\r\nHost: x\r\n\r\nGET /hello HTTP/1.1\r\nHost: x\r\n\r\n");

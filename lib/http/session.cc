@@ -44,6 +44,14 @@ std::string Head(int status, const Headers& headers) {
   return head;
 }
 
+// "/path?query" of "http://host/path?query", which proxies may send (RFC 9112, 3.2.2).
+std::string OriginForm(std::string_view target) {
+  const size_t scheme_end = target.starts_with('/') ? target.npos : target.find("://");
+  if (scheme_end == target.npos) return std::string(target);
+  target.remove_prefix(std::min(target.find_first_of("/?", scheme_end + 3), target.size()));
+  return fmt::format("{}{}", target.starts_with('/') ? "" : "/", target);
+}
+
 // Stream: Socket, or TLS over it.  Keeps itself alive through its pending operations and
 // through `self_` while a handler works.
 template <class Stream>
@@ -158,6 +166,12 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   }
 
   void ReadMoreHead() {
+    // Some clients send an empty line after a body (RFC 9112, 2.2).
+    while (!parser_->got_some() && buffer_.size() > 0) {
+      const char first = *static_cast<const char*>(buffer_.data().data());
+      if (first != '\r' && first != '\n') break;
+      buffer_.consume(1);
+    }
     const Error error = ParseHead(*parser_, buffer_, &head_room_);
     if (error == bhttp::error::need_more) return Read(&Session::ReadMoreHead);
     error ? Refuse(error) : ReadBody();
@@ -236,8 +250,9 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     if (client_.SecondsLeft() <= 0) return Close();
     SetWaiting(false);
     deadline_.Clear();
-    const auto& message = parser_->get();
-    keep_alive_ = message.keep_alive() && !core_->closing;
+    auto& message = parser_->get();
+    message.target(OriginForm(View(message.target())));
+    keep_alive_ = message.version() >= 11 && message.keep_alive() && !core_->closing;
     head_request_ = message.method() == bhttp::verb::head;
     AwaitTurn(*core_, View(message.target()),
               [self = this->shared_from_this()](bool admitted) { self->OnTurn(admitted); });
@@ -304,11 +319,26 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     AwaitRequest();
   }
 
-  // Lets the peer read what was sent: a close with unread input would reset the connection.
+  // Without TLS's closure alert, strict clients take the answer for cut short.
   void Shutdown() {
+    deadline_.SetIn(std::chrono::seconds(1));
+    if constexpr (std::is_same_v<Stream, Socket>) {
+      EndOutput();
+    } else if constexpr (std::is_same_v<Stream, AdoptedTls>) {
+      SSL_shutdown(stream_.native_handle());
+      ERR_clear_error();
+      EndOutput();
+    } else {
+      SSL_set_shutdown(stream_.native_handle(),
+                       SSL_RECEIVED_SHUTDOWN);  // The peer's is not awaited.
+      stream_.async_shutdown([self = this->shared_from_this()](Error) { self->EndOutput(); });
+    }
+  }
+
+  // Lets the peer read what was sent: a close with unread input would reset the connection.
+  void EndOutput() {
     Error ignored;
     socket().shutdown(Socket::shutdown_send, ignored);
-    deadline_.SetIn(std::chrono::seconds(1));
     Linger();
   }
 

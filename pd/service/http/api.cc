@@ -235,7 +235,8 @@ void Api::Redirect(const CallPtr& call, int attempt) {
     return retry();
   }
   http::ClientRequest out;
-  out.method = call->request().method;
+  // The answer to HEAD needs the body's length.
+  out.method = call->request().method == "HEAD" ? "GET" : call->request().method;
   out.url = leader->client_urls.front() + call->request().target;
   out.body = call->request().body;
   out.timeout = std::chrono::seconds(30);
