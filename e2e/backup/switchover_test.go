@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -340,25 +341,33 @@ func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
 	p.standby.refuses("is a standby", "txn", "put", "a", "3")
 }
 
-// It takes six seconds to notice such a connection, which is more than the primary may spend of this pause.
-func TestSwitchoverReplacesDeadConnectionsBeforeThePause(t *testing.T) {
+// It takes six seconds to notice a dead connection, which would use up the pause.
+func TestSwitchoverPausesWritesOnlyOnceAllRegionsAnswer(t *testing.T) {
 	t.Parallel()
 	url, wire := t.TempDir(), network.New(1)
 	t.Cleanup(wire.Close)
 	first := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url) + quickFeed, Network: wire})
 	first.ctl("txn", "put", "a", "1")
 	p := newPair(url, first, single(t, allow(url)))
-	region, err := first.RegionAt("a")
-	must(t, err)
 	stores, err := first.StoreStates()
 	must(t, err)
-	for _, store := range first.Stores {
-		if stores[store.Addrs[0]].ID == region.Leader.StoreID {
-			wire.Silence(network.Client, store.Name)
-		}
-	}
-	first.awaitLog(p.writers[first]) // The feed, which is never idle, has a new connection.
-	p.standby.ctl("standby", "switchover", url, "--max-pause=8s")
+	// The handover's other checks are content with the first store that answers.
+	last := slices.MaxFunc(first.Stores, func(a, b *cluster.Process) int { return cmp.Compare(stores[a.Addrs[0]].ID, stores[b.Addrs[0]].ID) })
+	must(t, first.TransferLeader(first.ctx, "a", last))
+	wire.Set(network.Client, last.Name, network.Rule{Cut: true})
+	run := p.standby.launch(p.standby.command("standby", "switchover", url, handshake))
+	p.standby.awaitWhile(run, "the acknowledgement", func() bool {
+		seen, _ := filepath.Glob(url + "/*/.handshake/*/*.seen")
+		return len(seen) > 0
+	})
+	records := first.etcd()
+	require.Never(t, func() bool {
+		found, err := records.Get(first.ctx, "/global/config/tikv-backup/demotion")
+		return err == nil && found.Count > 0
+	}, 2*time.Second, 100*time.Millisecond, "the primary has begun to stop writes")
+	wire.Heal()
+	said := run.output()
+	require.True(t, run.ProcessState.Success(), said)
 	contains(t, p.standby.pairs(), "a 1")
 }
 

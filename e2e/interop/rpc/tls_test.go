@@ -211,6 +211,9 @@ func TestClientCertificates(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			config := &tls.Config{RootCAs: ca.pool(), Certificates: c.certs}
+			if c.certs != nil { // Go would otherwise hold back a certificate whose CA the server does not name.
+				config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &c.certs[0], nil }
+			}
 			if err := echoTLS(s, config.Clone()); (err == nil) != c.good {
 				t.Errorf("gRPC: %v", err)
 			}

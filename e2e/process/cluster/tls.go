@@ -116,7 +116,8 @@ func TransportWith(ca, cert, key string) *http.Transport {
 		config.RootCAs.AppendCertsFromPEM(text)
 	}
 	if pair, err := tls.LoadX509KeyPair(cert, key); err == nil {
-		config.Certificates = []tls.Certificate{pair}
+		// Go would otherwise hold back a certificate whose CA the server does not name.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	return &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
 }
