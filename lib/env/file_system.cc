@@ -39,12 +39,12 @@ absl::Status WriteFileAtomic(FileSystem* fs, const std::string& path, std::strin
 }
 
 absl::Status RemoveAll(FileSystem* fs, const std::string& path) {
-  auto names = fs->List(path);
-  if (names.ok()) {
-    for (const std::string& name : *names) RETURN_IF_ERROR(RemoveAll(fs, JoinPath(path, name)));
-  } else if (!fs->Exists(path)) {
-    return absl::OkStatus();
-  }
+  // First, because List follows a symbolic link and Remove does not.
+  const absl::Status removed = fs->Remove(path);
+  if (removed.ok() || !fs->Exists(path)) return absl::OkStatus();
+  const auto names = fs->List(path);
+  if (!names.ok() || absl::IsPermissionDenied(removed)) return removed;
+  for (const std::string& name : *names) RETURN_IF_ERROR(RemoveAll(fs, JoinPath(path, name)));
   return fs->Remove(path);
 }
 

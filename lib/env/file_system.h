@@ -98,7 +98,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* fs, const std::string& path,
 std::string ReadKernelFile(FileSystem* fs, const std::string& path);
 // Replaces the file atomically and durably: a crash leaves the old or the new contents.
 absl::Status WriteFileAtomic(FileSystem* fs, const std::string& path, std::string_view data);
-// A folder with everything in it; OK when missing.
+// A folder with everything in it; OK when missing.  A symbolic link is removed, not its target.
 absl::Status RemoveAll(FileSystem* fs, const std::string& path);
 
 // "a/b" + "c" = "a/b/c".

@@ -60,7 +60,6 @@ TEST_F(LiveConfigTest, PersistingKeepsTheLinkTheModeAndTheOwner) {
   EXPECT_EQ(now.st_mode & ALLPERMS, 0640U);
   EXPECT_EQ(now.st_uid, owner);
   EXPECT_EQ(files_.List(dir_)->size(), 2U);
-  std::filesystem::remove(link);  // RemoveAll would overlook it once its target is gone.
 }
 
 TEST_F(LiveConfigTest, WithoutAFileLastTikvTomlIsChanged) {

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include <filesystem>
+
 #include "lib/base/status.h"
 #include "lib/env/posix/open_files.h"
 
@@ -77,6 +79,19 @@ TEST_F(PosixFileSystemTest, ManagesNames) {
   EXPECT_FALSE(fs_.Exists(Path("a")));
   EXPECT_TRUE(RemoveAll(&fs_, Path("a")).ok());
   EXPECT_GT(fs_.Space(dir_)->capacity, fs_.Space(dir_)->available);
+}
+
+TEST_F(PosixFileSystemTest, RemoveAllRemovesLinksAndKeepsTheirTargets) {
+  ASSERT_TRUE(fs_.CreateDirs(Path("doomed")).ok());
+  ASSERT_TRUE(fs_.CreateDirs(Path("other")).ok());
+  ASSERT_TRUE(WriteFileAtomic(&fs_, Path("other/file"), "kept").ok());
+  std::filesystem::create_symlink(Path("other"), Path("doomed/link"));
+  std::filesystem::create_symlink(Path("missing"), Path("doomed/dangling"));
+  std::filesystem::create_symlink(Path("other"), Path("link"));
+  EXPECT_TRUE(RemoveAll(&fs_, Path("doomed")).ok());
+  EXPECT_TRUE(RemoveAll(&fs_, Path("link")).ok());
+  EXPECT_EQ(*fs_.List(dir_), std::vector<std::string>{"other"});
+  EXPECT_EQ(ReadFile(&fs_, Path("other/file")).value_or("gone"), "kept");
 }
 
 TEST_F(PosixFileSystemTest, LockExcludesAndNamesTheHolder) {
