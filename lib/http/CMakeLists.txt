@@ -4,7 +4,7 @@ tikv_library(NAME lib_http COLD
 
 tikv_test(NAME lib_http_test
   UNEMULATED "HttpTest.WhoGaveUpWhileWaitingIsNotServed"  # QEMU cuts TCP_INFO short.
-  SOURCES admission_test.cc http_test.cc mutation_test.cc rate_limit_test.cc
+  SOURCES admission_test.cc client_test.cc http_test.cc mutation_test.cc rate_limit_test.cc
   DEPS lib_http lib_env_posix)
 
 # Apart: only the operator needs cpprestsdk.

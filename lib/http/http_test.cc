@@ -1,6 +1,5 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -18,6 +17,7 @@
 #include "lib/http/rate_limit.h"
 #include "lib/http/server.h"
 #include "lib/http/testing/certificates.h"
+#include "lib/http/testing/door.h"
 
 namespace tikv::http {
 namespace {
@@ -74,26 +74,6 @@ class Wire {
 
  private:
   int fd_;
-};
-
-// A plain listening socket.
-class Door {
- public:
-  Door() {
-    at_.sin_family = AF_INET;
-    at_.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof(at_);
-    EXPECT_EQ(bind(fd_, reinterpret_cast<sockaddr*>(&at_), size), 0);
-    EXPECT_EQ(listen(fd_, 1), 0);
-    getsockname(fd_, reinterpret_cast<sockaddr*>(&at_), &size);
-  }
-  ~Door() { close(fd_); }
-  int port() const { return ntohs(at_.sin_port); }
-  int Accept() { return accept(fd_, nullptr, nullptr); }
-
- private:
-  const int fd_ = socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in at_{};
 };
 
 class HttpTest : public ::testing::Test {
@@ -245,21 +225,6 @@ TEST_F(HttpTest, AHandlerCanEndTheConnection) {
   EXPECT_TRUE(answer.ends_with("goodbye")) << answer;
 }
 
-TEST_F(HttpTest, TheClientJoinsChunks) {
-  Door door;
-  int fd = -1;
-  std::thread server([&] {
-    constexpr std::string_view kAnswer =
-        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
-    fd = door.Accept();
-    send(fd, kAnswer.data(), kAnswer.size(), MSG_NOSIGNAL);
-  });
-  const auto response = client_.Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port())});
-  server.join();
-  close(fd);
-  EXPECT_EQ(response.value_or(Response()).body, "abc");
-}
-
 TEST_F(HttpTest, AdoptsConnections) {
   Door door;
   Wire wire(door.port());
@@ -378,41 +343,6 @@ TEST_F(HttpTest, AHandlerHasNoTimeOut) {
   EXPECT_TRUE(wire.IsClosed());
 }
 
-// Like a load balancer, the kernel picks one of a port's listeners by the client's port.
-TEST(HttpClient, GetsPastADeadServerBehindOneAddress) {
-  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-  std::vector<pollfd> listeners(6);
-  for (pollfd& listener : listeners) {
-    listener = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN};
-    const int on = 1;
-    socklen_t size = sizeof(address);
-    ASSERT_EQ(setsockopt(listener.fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)), 0);
-    ASSERT_EQ(bind(listener.fd, reinterpret_cast<sockaddr*>(&address), size), 0);
-    ASSERT_EQ(getsockname(listener.fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
-    ASSERT_EQ(listen(listener.fd, SOMAXCONN), 0);
-  }
-  sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-  const sock_fprog filter{1, &drop};
-  ASSERT_EQ(setsockopt(listeners[0].fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
-
-  Client client;
-  int missing = 24;
-  for (int i = 0; i < missing; ++i) {
-    client.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", ntohs(address.sin_port)),
-                       .timeout = std::chrono::minutes(1)},
-                      [](const absl::StatusOr<Response>&) {});
-  }
-  while (missing > 0 && poll(listeners.data(), listeners.size(), 30'000) > 0) {
-    for (const pollfd& listener : listeners) {
-      if (listener.revents == 0) continue;
-      close(accept4(listener.fd, nullptr, nullptr, SOCK_CLOEXEC));
-      --missing;
-    }
-  }
-  EXPECT_EQ(missing, 0);
-  for (const pollfd& listener : listeners) close(listener.fd);
-}
-
 TEST_F(HttpTest, ClientErrors) {
   EXPECT_TRUE(absl::IsInvalidArgument(client_.Fetch({.url = "nonsense"}).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(client_.Fetch({.url = "ftp://x/"}).status()));
@@ -421,24 +351,6 @@ TEST_F(HttpTest, ClientErrors) {
   EXPECT_TRUE(absl::IsDeadlineExceeded(late.status())) << late.status();
   Client small({.max_body_bytes = 10});
   EXPECT_TRUE(absl::IsResourceExhausted(small.Fetch({.url = Url("/files/long-enough")}).status()));
-}
-
-TEST_F(HttpTest, TheClientTakesNoChunkLineWithoutEnd) {
-  Door door;
-  absl::Status status;
-  client_.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
-                      .timeout = std::chrono::seconds(30)},
-                     [&](const absl::StatusOr<Response>& r) {
-                       status = r.status();
-                       go_on_.release();
-                     });
-  const int fd = door.Accept();
-  const std::string answer =
-      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(100'000, 'a');
-  (void)!send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);  // It may hang up before the end.
-  go_on_.acquire();
-  close(fd);
-  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
 }
 
 TEST_F(HttpTest, StopEndsWaitingRequests) {

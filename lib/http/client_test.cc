@@ -1,0 +1,87 @@
+#include "lib/http/client.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <poll.h>
+
+#include <semaphore>
+#include <thread>
+
+#include "lib/http/testing/door.h"
+
+namespace tikv::http {
+namespace {
+
+TEST(HttpClient, JoinsChunks) {
+  Door door;
+  int fd = -1;
+  std::thread server([&] {
+    constexpr std::string_view kAnswer =
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
+    fd = door.Accept();
+    send(fd, kAnswer.data(), kAnswer.size(), MSG_NOSIGNAL);
+  });
+  const auto response = Client().Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port())});
+  server.join();
+  close(fd);
+  EXPECT_EQ(response.value_or(Response()).body, "abc");
+}
+
+TEST(HttpClient, TakesNoChunkLineWithoutEnd) {
+  Door door;
+  absl::Status status;
+  std::binary_semaphore answered{0};
+  Client client;
+  client.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
+                     .timeout = std::chrono::seconds(30)},
+                    [&](const absl::StatusOr<Response>& r) {
+                      status = r.status();
+                      answered.release();
+                    });
+  const int fd = door.Accept();
+  const std::string answer =
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(100'000, 'a');
+  (void)!send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);  // It may hang up before the end.
+  answered.acquire();
+  close(fd);
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+}
+
+// Like a load balancer, the kernel picks one of a port's listeners by the client's port.
+TEST(HttpClient, GetsPastADeadServerBehindOneAddress) {
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  std::vector<pollfd> listeners(6);
+  for (pollfd& listener : listeners) {
+    listener = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN};
+    const int on = 1;
+    socklen_t size = sizeof(address);
+    ASSERT_EQ(setsockopt(listener.fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)), 0);
+    ASSERT_EQ(bind(listener.fd, reinterpret_cast<sockaddr*>(&address), size), 0);
+    ASSERT_EQ(getsockname(listener.fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
+    ASSERT_EQ(listen(listener.fd, SOMAXCONN), 0);
+  }
+  sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+  const sock_fprog filter{1, &drop};
+  ASSERT_EQ(setsockopt(listeners[0].fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+
+  Client client;
+  int missing = 24;
+  for (int i = 0; i < missing; ++i) {
+    client.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", ntohs(address.sin_port)),
+                       .timeout = std::chrono::minutes(1)},
+                      [](const absl::StatusOr<Response>&) {});
+  }
+  while (missing > 0 && poll(listeners.data(), listeners.size(), 30'000) > 0) {
+    for (const pollfd& listener : listeners) {
+      if (listener.revents == 0) continue;
+      close(accept4(listener.fd, nullptr, nullptr, SOCK_CLOEXEC));
+      --missing;
+    }
+  }
+  EXPECT_EQ(missing, 0);
+  for (const pollfd& listener : listeners) close(listener.fd);
+}
+
+}  // namespace
+}  // namespace tikv::http
