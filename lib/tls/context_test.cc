@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 #include <openssl/ssl.h>
 
+#include <fstream>
 #include <memory>
+#include <sstream>
 
 #include "lib/http/testing/certificates.h"
 #include "lib/tls/source.h"
@@ -91,6 +93,24 @@ TEST(ServerFilesTest, TheAuthoritiesMustIncludeARoot) {
   made.Replace("one");
   const Files files{made.cert_path(), made.cert_path(), made.key_path()};
   EXPECT_THAT(CheckFiles(files, Side::kServer).ToString(), HasSubstr("add the root"));
+}
+
+TEST(ServerFilesTest, ALongListOfAuthoritiesIsTrustedButNotNamed) {
+  http::TestCertificates made;
+  const auto text = [](const std::string& path) {
+    return (std::stringstream() << std::ifstream(path).rdbuf()).str();
+  };
+  Pem pem;
+  for (int authorities = 1; authorities <= 101; ++authorities) {
+    made.Replace(std::to_string(authorities).c_str());
+    pem = {pem.ca + text(made.ca_path()), text(made.cert_path()), text(made.key_path())};
+    if (authorities < 100) continue;
+    const auto server = Context::Make(pem, {}, Side::kServer);
+    ASSERT_TRUE(server.ok()) << server.status();
+    EXPECT_TRUE((*server)->TrustsItself());
+    EXPECT_EQ(sk_X509_NAME_num(SSL_CTX_get_client_CA_list((*server)->native())),
+              authorities == 100 ? 100 : 0);
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, ContextTest, ::testing::Values(TLS1_2_VERSION, TLS1_3_VERSION));
