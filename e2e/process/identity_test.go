@@ -161,6 +161,10 @@ func TestIdentityOfDamagedData(t *testing.T) {
 		{"pd-server", c.PDs[0], "meta/db", "region-meta/*", env},
 		{"pd-server", c.PDs[0], "meta/log", "meta/db/*", env},
 		{"pd-server", c.PDs[0], "meta/log/*", "meta/db/*", env},
+		{"pd-server", c.PDs[0], "meta/log", "meta/db/*", nil},
+		{"pd-server", c.PDs[0], "meta/log/*", "meta/db/*", nil},
+		{"pd-server", c.PDs[0], "meta/log/[^L]*", "meta/db/CURRENT", nil}, // LOCK stays.
+		{"pd-server", c.PDs[0], "meta/db/CURRENT", "meta/db/*.log", nil},
 		{"pd-server", c.Stores[0], "LOCK", "db/*", env},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")

@@ -63,6 +63,20 @@ absl::Status PutWithoutLog(const Storage::Records& records, StateMachine* machin
   return applied.response.status();
 }
 
+absl::StatusOr<bool> HasFiles(FileSystem* fs, const std::string& dir) {
+  const auto files = fs->List(dir);
+  if (absl::IsNotFound(files.status())) return false;
+  RETURN_IF_ERROR(files.status());
+  return !files->empty();
+}
+
+absl::Status LogIsLost(const std::string& dir) {
+  return DataLoss(
+      "{0}/db has metadata, but its Raft log is missing from {0}/log; bring that folder back, or "
+      "replace this member",
+      dir);
+}
+
 }  // namespace
 
 Storage::~Storage() {
@@ -82,15 +96,16 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(FileSystem* fs, const std
                                                        uint64_t seed, StorageOptions options) {
   std::unique_ptr<Storage> storage(new Storage(fs, JoinPath(data_dir, "meta")));
   RETURN_IF_ERROR(fs->CreateDirs(storage->dir_));
+  ASSIGN_OR_RETURN(const bool has_log, HasFiles(fs, JoinPath(storage->dir_, "log")));
+  ASSIGN_OR_RETURN(const bool has_db, HasFiles(fs, JoinPath(storage->dir_, "db")));
+  // The log is created first.  A new one would be in the way of the real one.
+  if (has_db && !has_log) return LogIsLost(storage->dir_);
   RETURN_IF_ERROR(storage->OpenLog(options, seed));
-  if (options.must_exist) {
-    const auto files = fs->List(JoinPath(storage->dir_, "db"));
-    if (!files.ok() && !absl::IsNotFound(files.status())) return files.status();
-    if (!storage->identity_ || !files.ok() || files->empty()) {
-      return DataLoss("{} is damaged: {} is missing", storage->dir_,
-                      storage->identity_ ? "the database" : "the member's identity");
-    }
+  if (options.must_exist && !(storage->identity_ && has_db)) {
+    return DataLoss("{} is damaged: {} is missing", storage->dir_,
+                    storage->identity_ ? "the database" : "the member's identity");
   }
+  if (has_db && !storage->identity_) RETURN_IF_ERROR(storage->DiscardFirstStart(new_engine));
   RETURN_IF_ERROR(storage->OpenEngine(new_engine));
   return storage;
 }
@@ -110,12 +125,20 @@ absl::Status Storage::OpenLog(const StorageOptions& sizes, uint64_t seed) {
   return absl::OkStatus();
 }
 
-absl::Status Storage::OpenEngine(const EngineFactory& new_engine) {
+// The identity is written last: without it nothing was promised to anybody, and what a first start
+// that crashed has left behind is of no use.  An engine that got further belongs to another log.
+absl::Status Storage::DiscardFirstStart(const EngineFactory& new_engine) {
   const std::string db = JoinPath(dir_, "db");
-  // The identity is written last: without it nothing was promised to anybody, and what a first
-  // start that crashed has left behind is of no use.
-  if (!identity_) RETURN_IF_ERROR(RemoveAll(fs_, db));
-  ASSIGN_OR_RETURN(engine_, new_engine(db));
+  if (const auto engine = new_engine(db); engine.ok()) {  // A half-made one does not open.
+    ASSIGN_OR_RETURN(const auto machine, StateMachine::Open(engine->get()));
+    RETURN_IF_ERROR((*engine)->Close());
+    if (machine->applied_index() > kFirstIndex) return LogIsLost(dir_);
+  }
+  return RemoveAll(fs_, db);
+}
+
+absl::Status Storage::OpenEngine(const EngineFactory& new_engine) {
+  ASSIGN_OR_RETURN(engine_, new_engine(JoinPath(dir_, "db")));
   ASSIGN_OR_RETURN(InstalledSnapshot installed, FinishInstallation(fs_, engine_.get()));
   RETURN_IF_ERROR(RemoveAll(fs_, snapshot_dir()));
   ASSIGN_OR_RETURN(machine_, StateMachine::Open(engine_.get()));

@@ -44,7 +44,8 @@ struct StorageOptions {
 class Storage {
  public:
   // Opens what is there.  Without an identity the folder is as good as empty and Initialize must
-  // follow.  DataLoss for damage; Unavailable when another process has it open.
+  // follow.  DataLoss for damage, such as an engine without its log; Unavailable when another
+  // process has it open.
   static absl::StatusOr<std::unique_ptr<Storage>> Open(FileSystem* fs, const std::string& data_dir,
                                                        const EngineFactory& new_engine,
                                                        uint64_t seed, StorageOptions options = {});
@@ -70,6 +71,7 @@ class Storage {
  private:
   Storage(FileSystem* fs, std::string dir) : fs_(fs), dir_(std::move(dir)) {}
   absl::Status OpenLog(const StorageOptions& options, uint64_t seed);
+  absl::Status DiscardFirstStart(const EngineFactory& new_engine);
   absl::Status OpenEngine(const EngineFactory& new_engine);
   absl::Status ApplyCommitted();
   absl::Status Reconcile(uint64_t snapshot_index, uint64_t snapshot_term);
