@@ -145,6 +145,28 @@ func TestPortTaken(t *testing.T) {
 	}
 }
 
+// Libraries open files before main, and must not get the numbers of the standard streams.
+func TestClosedStreams(t *testing.T) {
+	for program, args := range map[string]func(dir string) []string{
+		"pd-server":   func(dir string) []string { return pdArgs(t, dir) },
+		"tikv-server": func(dir string) []string { return storeArgs(t, dir, fmt.Sprint("127.0.0.1:", freePorts(t, 1))) },
+	} {
+		dir := t.TempDir()
+		cmd := exec.Command("sh", append([]string{"-c", `exec "$@" <&- >&- 2>&-`, "sh", filepath.Join(*bin, program)}, args(dir)...)...)
+		succeed(t, cmd.Start())
+		t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+		await(t, program+" to use its folder", func() bool {
+			entries, _ := os.ReadDir(dir)
+			return len(entries) > 0
+		})
+		for fd := range 3 {
+			if target, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", cmd.Process.Pid, fd)); target != os.DevNull {
+				t.Errorf("descriptor %d of %s is %q, %v", fd, program, target, err)
+			}
+		}
+	}
+}
+
 func TestFolderInUse(t *testing.T) {
 	c := start(t, 1, 1)
 	store, pd := filepath.Join(c.Stores[0].Dir(), "data"), filepath.Join(c.PDs[0].Dir(), "data")

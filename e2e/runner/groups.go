@@ -270,7 +270,7 @@ var processGroups = []Group{{
 		// Without the two cases that wait for the servers' timeouts.
 		{Name: "bad_rows", Packages: "badinput", Skip: "TestSilentSnapshots|TestRows/07", Exec: "env VARIANTS=10 SEED=20", Args: bin, Load: Alone},
 		{Name: "rpc", Packages: "interop/rpc", Skip: otherGRPC, Args: `-server="$BIN/rpc-test-server"`, Load: Alone},
-		process("bad_start", "TestBrokenConfig|TestPortTaken|TestFolderInUse|TestForeignFolder"),
+		process("bad_start", "TestBrokenConfig|TestPortTaken|TestClosedStreams|TestFolderInUse|TestForeignFolder"),
 	},
 }, {
 	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 4, ColdMinutes: 11,

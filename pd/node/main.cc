@@ -5,9 +5,10 @@
 #include "pd/node/node.h"
 #include "pd/node/options.h"
 
+TIKV_FILL_STANDARD_STREAMS_FIRST();
+
 int main(int argc, char** argv) {
   using tikv::pd::CommandLine;
-  tikv::FillStandardStreams();
   CommandLine command = tikv::pd::ParseCommandLine(argc, argv);
   if (command.action != CommandLine::Action::kRun) {
     const bool good = command.action == CommandLine::Action::kPrint;

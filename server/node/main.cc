@@ -6,9 +6,10 @@
 #include "lib/env/posix/open_files.h"
 #include "server/node/node.h"
 
+TIKV_FILL_STANDARD_STREAMS_FIRST();
+
 int main(int argc, char** argv) {
   using tikv::server::CommandLine;
-  tikv::FillStandardStreams();
   tikv::RaiseOpenFilesLimit();
   // Debian's abseil would take a global lock, and often a stack trace, for each mutex inside gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

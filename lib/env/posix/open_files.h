@@ -36,3 +36,8 @@ inline void FillStandardStreams() {
 }
 
 }  // namespace tikv
+
+// For a program's main file.  Shared libraries open files before `main`, so this runs before them.
+#define TIKV_FILL_STANDARD_STREAMS_FIRST()                                            \
+  [[gnu::section(".preinit_array"), gnu::used]] static void (*const kFillStreams)() = \
+      tikv::FillStandardStreams
