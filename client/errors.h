@@ -11,12 +11,12 @@ enum class FailureCause {
   kNone,              // OK.
   kTimeout,           // A timeout or a deadline has passed.
   kCancelled,         // By a Cancellation, or because the client is closing.
-  kUnavailable,       // Connect has found no PD.
+  kUnavailable,       // Connect has found no PD, or a restore or a flashback has closed the range.
   kUndetermined,      // A commit or a swap may or may not take effect, for whatever reason.
   kPermissionDenied,  // The certificate's grant does not allow it.
   kQuotaExceeded,     // The tenant's storage quota is used up.
   kKeyspaceDisabled,
-  kReadOnly,         // The cluster is a standby.
+  kReadOnly,         // The cluster is a standby, or a standby has replaced it.
   kTooLarge,         // A key, a value or a transaction.
   kInvalidArgument,  // Including an unknown keyspace, and the wrong API version.
   kForked,           // The client belongs to the parent of this process.

@@ -24,6 +24,7 @@ constexpr std::pair<std::string_view, Reason> kReasonsByName[] = {
     {"ApiVersionNotMatched", Reasons::WRONG_API_VERSION},
     {"InvalidKeyMode", Reasons::WRONG_KEY_MODE},
     {"ReadOnly", Reasons::READ_ONLY},
+    {"StandbyBehind", Reasons::READ_ONLY},
     {"OutcomeUnknown", Reasons::OUTCOME_UNKNOWN}};
 
 Reason ReasonOfLegacyText(std::string_view text) {

@@ -21,6 +21,7 @@ TEST(Reason, OlderServersAreUnderstood) {
   const auto of = [](const char* text) { return ReasonOf(kvrpcpb::KeyError(), text); };
   EXPECT_EQ(of("Error(Txn(Error(Mvcc(Error(PessimisticLockNotFound {"), Reasons::LOCK_LOST);
   EXPECT_EQ(of("ResultTooLarge: the result exceeds 1 bytes"), Reasons::RESULT_TOO_LARGE);
+  EXPECT_EQ(of("StandbyBehind: the standby has not reached"), Reasons::READ_ONLY);
   EXPECT_EQ(of("keyspace 7 is not enabled"), Reasons::KEYSPACE_CLOSED);
   EXPECT_EQ(of("permission denied for \"KeyTooLarge\""), Reasons::PERMISSION_DENIED);
   EXPECT_EQ(of("invalid input store 4 is up and connected"), Reasons::TEMPORARY);

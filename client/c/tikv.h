@@ -77,11 +77,11 @@ typedef enum tikv_code {
   TIKV_TIMEOUT = 9,
   TIKV_CANCELLED = 10,
   TIKV_CLOSED = 11,       // The client or the watch was destroyed.
-  TIKV_UNAVAILABLE = 12,  // No PD answers.
+  TIKV_UNAVAILABLE = 12,  // No PD answers, or a restore or a flashback has closed the range.
   TIKV_PERMISSION_DENIED = 13,
   TIKV_QUOTA_EXCEEDED = 14,
   TIKV_KEYSPACE_DISABLED = 15,
-  TIKV_READ_ONLY = 16,  // The cluster is a standby.
+  TIKV_READ_ONLY = 16,  // The cluster is a standby, or a standby has replaced it.
   TIKV_INVALID_ARGUMENT = 17,
   TIKV_INVALID_STATE = 18,  // The transaction has ended, say, or a watch's history was replaced.
   TIKV_FORKED = 19,

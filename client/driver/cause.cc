@@ -42,6 +42,10 @@ FailureCause CauseOf(const absl::Status& status) {
       return FailureCause::kKeyspaceDisabled;
     case Reasons::READ_ONLY:
       return FailureCause::kReadOnly;
+    case Reasons::TEMPORARY:
+      return FailureCause::kUnavailable;
+    case Reasons::ENGINE_FAILED:
+      return FailureCause::kOther;
     case Reasons::REQUEST_TOO_LARGE:
     case Reasons::RESULT_TOO_LARGE:
       return FailureCause::kTooLarge;

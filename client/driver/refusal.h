@@ -38,7 +38,8 @@ inline bool IsRefusal(const absl::Status& status) {
 inline absl::Status InvalidRequest(protocol::Reason reason, std::string_view text) {
   using protocol::Reasons;
   absl::Status status = InvalidArgument("{}", text);
-  const bool has_cause = reason == Reasons::READ_ONLY || reason == Reasons::REQUEST_TOO_LARGE ||
+  const bool has_cause = reason == Reasons::READ_ONLY || reason == Reasons::TEMPORARY ||
+                         reason == Reasons::ENGINE_FAILED || reason == Reasons::REQUEST_TOO_LARGE ||
                          reason == Reasons::RESULT_TOO_LARGE;
   return has_cause ? protocol::WithReason(reason, std::move(status)) : status;
 }

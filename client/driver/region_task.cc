@@ -20,8 +20,12 @@ absl::Status StatusOfFinal(const errorpb::Error& e) {
   protocol::Reason reason = protocol::ReasonOf(e, e.message());
   if (auto refusal = RefusalFor(reason, e.message())) return *std::move(refusal);
   if (e.has_raft_entry_too_large()) reason = protocol::Reasons::REQUEST_TOO_LARGE;
-  if (protocol::FenceOf(e.flashbackinprogress()) == protocol::FenceKind::kStandby)
-    reason = protocol::Reasons::READ_ONLY;
+  if (e.has_flashbackinprogress()) {
+    const protocol::FenceKind fence = protocol::FenceOf(e.flashbackinprogress());
+    const bool read_only =
+        fence == protocol::FenceKind::kStandby || fence == protocol::FenceKind::kReadOnly;
+    reason = read_only ? protocol::Reasons::READ_ONLY : protocol::Reasons::TEMPORARY;
+  }
   return InvalidRequest(reason, e.message());
 }
 

@@ -3,9 +3,11 @@
 
 #include "client/driver/fan_out.h"
 #include "client/driver/typed_task.h"
+#include "client/errors.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/sim/manual_clock.h"
+#include "protocol/fence.h"
 
 namespace tikv::client {
 namespace {
@@ -126,6 +128,21 @@ class RegionTaskTest : public testing::Test {
   DriverContext driver_{&locator_, &stores_,       &timers_,        &clock_,
                         &random_,  &random_mutex_, ApiVersion::kV1, std::chrono::seconds(1)};
 };
+
+TEST_F(RegionTaskTest, AFenceIsNotTheCallersMistake) {
+  using protocol::FenceKind;
+  const std::pair<FenceKind, FailureCause> causes[] = {
+      {FenceKind::kStandby, FailureCause::kReadOnly},
+      {FenceKind::kReadOnly, FailureCause::kReadOnly},
+      {FenceKind::kRestore, FailureCause::kUnavailable},
+      {FenceKind::kNone, FailureCause::kUnavailable}};
+  for (const auto& [fence, cause] : causes) {
+    RawGetResponse response;
+    protocol::DeclareFence(response.mutable_region_error()->mutable_flashbackinprogress(), fence);
+    stores_.answer = [&](const auto&, const auto&) { return Reply(response); };
+    EXPECT_EQ(CauseOf(Get().status()), cause);
+  }
+}
 
 TEST_F(RegionTaskTest, FollowsTheLeaderAtOnce) {
   stores_.answer = [&](const std::string& address, const auto&) {

@@ -54,7 +54,7 @@ class ClosedError(Error):
 
 
 class UnavailableError(Error, ConnectionError):
-    """No PD member answers."""
+    """No PD member answers, or a restore or a flashback has closed the range."""
 
 
 class PermissionDeniedError(Error):
@@ -70,7 +70,7 @@ class KeyspaceDisabledError(Error):
 
 
 class ReadOnlyError(Error):
-    """The cluster is a standby."""
+    """The cluster is a standby, or a standby has replaced it."""
 
 
 class InvalidArgumentError(Error, ValueError):
