@@ -68,14 +68,22 @@ absl::Status About(std::string_view part, const std::string& path, const absl::S
   return Annotate(status, fmt::format("{}{}{}", part, path.empty() ? "" : " ", path));
 }
 
-// A server with a CA shows its certificate to the other servers, which would refuse these.
-absl::Status CheckServesBothSides(X509* certificate) {
-  if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, /*ca=*/0) != 1 ||
-      X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, /*ca=*/0) != 1) {
-    return InvalidArgument(
-        "servers connect to each other, so its key usage must allow serverAuth and clientAuth");
+// OpenSSL's verdict on the context's own certificate.  `purpose` may be 0.
+int VerifyOwnChain(SSL_CTX* native, int purpose, unsigned long flags) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(native, &chain);
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  int verdict = X509_V_ERR_OUT_OF_MEM;
+  if (check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(native),
+                                              SSL_CTX_get0_certificate(native), chain) == 1) {
+    if (purpose != 0) X509_STORE_CTX_set_purpose(check.get(), purpose);
+    X509_STORE_CTX_set_flags(check.get(), flags);
+    X509_verify_cert(check.get());
+    verdict = X509_STORE_CTX_get_error(check.get());
   }
-  return Identify(certificate).status();
+  ERR_clear_error();
+  return verdict;
 }
 
 // Makes a server name its authorities, by which clients with several certificates choose one.
@@ -108,7 +116,7 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
   ERR_clear_error();
   SSL_CTX* native = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
   if (native == nullptr) return OpenSslError("cannot set up TLS");
-  const std::shared_ptr<Context> made(new Context(native));
+  const std::shared_ptr<Context> made(new Context(native, side));
   SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
   SSL_CTX_set_security_level(native, kSecurityLevel);
   SSL_CTX_set_options(native, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
@@ -128,8 +136,7 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
   }
   if (has_ca && server) {
     RETURN_IF_ERROR(About("CA certificate", files.ca_path, AnnounceAuthorities(native)));
-    RETURN_IF_ERROR(About("certificate", files.cert_path,
-                          CheckServesBothSides(SSL_CTX_get0_certificate(native))));
+    RETURN_IF_ERROR(About("certificate", files.cert_path, made->CheckUsage()));
   }
   if (has_cert) made->validity_ = ValidityOf(native);
   if (prepare) prepare(native);
@@ -173,21 +180,39 @@ absl::Status Context::UseKey(const std::string& text) {
   return absl::OkStatus();
 }
 
-bool Context::TrustsItself() const {
-  if (pem_.cert.empty() || pem_.ca.empty()) return false;
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(native_, &chain);
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                              X509_STORE_CTX_free);
-  bool trusted =
-      check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(native_),
-                                              SSL_CTX_get0_certificate(native_), chain) == 1;
-  if (trusted) {
-    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
-    trusted = X509_verify_cert(check.get()) == 1;
+absl::Status Context::CheckUsage() const {
+  if (pem_.cert.empty() || pem_.ca.empty()) return absl::OkStatus();
+  X509* own = SSL_CTX_get0_certificate(native_);
+  const auto allows = [&](int purpose) {
+    return X509_check_purpose(own, purpose, /*ca=*/0) == 1 &&
+           VerifyOwnChain(native_, purpose, X509_V_FLAG_NO_CHECK_TIME) !=
+               X509_V_ERR_INVALID_PURPOSE;
+  };
+  const bool server = side_ == Side::kServer;
+  if (!allows(X509_PURPOSE_SSL_CLIENT) || (server && !allows(X509_PURPOSE_SSL_SERVER))) {
+    return InvalidArgument("{}its key usage, and that of its issuers, must allow {}clientAuth",
+                           server ? "servers connect to each other, so " : "",
+                           server ? "serverAuth and " : "");
   }
+  return Identify(own).status();
+}
+
+absl::Status Context::CheckChain() const {
+  if (pem_.cert.empty() || pem_.ca.empty()) return absl::OkStatus();
+  const int verdict = VerifyOwnChain(native_, /*purpose=*/0, /*flags=*/0);
+  if (verdict == X509_V_OK) return absl::OkStatus();
+  return InvalidArgument("its chain does not lead to a valid root in the CA file ({})",
+                         X509_verify_cert_error_string(verdict));
+}
+
+absl::Status Context::CheckHost(const std::string& host) const {
+  if (pem_.cert.empty()) return absl::OkStatus();
+  X509* own = SSL_CTX_get0_certificate(native_);
+  const bool named = X509_check_ip_asc(own, host.c_str(), 0) == 1 ||
+                     X509_check_host(own, host.data(), host.size(), 0, nullptr) == 1;
   ERR_clear_error();
-  return trusted;
+  return named ? absl::OkStatus()
+               : InvalidArgument("it does not name {}, which this server advertises", host);
 }
 
 void Context::CopyTo(SSL_CTX* other) const {

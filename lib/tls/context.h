@@ -48,17 +48,21 @@ class Context {
   const Pem& pem() const { return pem_; }
   // REQUIRES: it has a certificate, as a server's does.
   const CertificateValidity& validity() const { return validity_; }
-  // Whether its certificate's chain leads to one of its authorities, whatever the dates.
-  bool TrustsItself() const;
+
+  // Reasons for which a peer with the same authorities would refuse its certificate.
+  absl::Status CheckUsage() const;  // Also refuses several common names.  OK without a CA.
+  absl::Status CheckChain() const;  // OK without a CA.
+  absl::Status CheckHost(const std::string& host) const;
 
  private:
-  explicit Context(ssl_ctx_st* native) : native_(native) {}
+  Context(ssl_ctx_st* native, Side side) : native_(native), side_(side) {}
 
   absl::Status Trust(const std::string& text);
   absl::Status UseChain(const std::string& text);
   absl::Status UseKey(const std::string& text);
 
   ssl_ctx_st* const native_;
+  const Side side_;
   Pem pem_;
   CertificateValidity validity_;
 };

@@ -107,7 +107,7 @@ TEST(ServerFilesTest, ALongListOfAuthoritiesIsTrustedButNotNamed) {
     if (authorities < 100) continue;
     const auto server = Context::Make(pem, {}, Side::kServer);
     ASSERT_TRUE(server.ok()) << server.status();
-    EXPECT_TRUE((*server)->TrustsItself());
+    EXPECT_EQ((*server)->CheckChain(), absl::OkStatus());
     EXPECT_EQ(sk_X509_NAME_num(SSL_CTX_get_client_CA_list((*server)->native())),
               authorities == 100 ? 100 : 0);
   }

@@ -16,6 +16,8 @@ struct Files {
   // its subject alternative names in the second.
   std::vector<std::string> allowed_names;
   std::vector<std::string> allowed_alt_names;
+  std::vector<std::string>
+      own_hosts;  // For servers: the names and IP addresses that they advertise.
 
   // Whether a server uses TLS.
   bool enabled() const { return !cert_path.empty(); }

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "lib/base/status.h"
 
@@ -50,13 +51,27 @@ absl::StatusOr<Pem> ReadParts(const Files& files, Pem pem) {
   return pem;
 }
 
-// Why peers that accept `current` would refuse `next`, or null.
-const char* FaultOfRenewal(const Context& current, const Context& next) {
-  if (FaultOfDates(current) != nullptr) return nullptr;
-  if (const char* fault = FaultOfDates(next)) return fault;
-  // A file that is cut between two certificates looks whole.
-  const bool breaks_chain = !next.TrustsItself() && current.TrustsItself();
-  return breaks_chain ? "its chain no longer leads to a certificate in the CA file" : nullptr;
+// The results of all checks that a peer would make, always in the same order.
+std::vector<absl::Status> CheckAsPeer(const Context& context, const Files& files) {
+  const char* dates = FaultOfDates(context);
+  std::vector<absl::Status> results = {
+      dates == nullptr ? absl::OkStatus() : InvalidArgument("{}", dates), context.CheckUsage(),
+      context.CheckChain()};
+  for (const std::string& host : files.own_hosts) results.push_back(context.CheckHost(host));
+  for (absl::Status& result : results) result = Annotate(result, "certificate " + files.cert_path);
+  return results;
+}
+
+// Why peers that accept `current` would refuse `next`.  A check that both fail does not count:
+// peers may have other authorities, for example.
+absl::Status CheckRenewal(const Context& current, const Context& next, const Files& files) {
+  if (FaultOfDates(current) != nullptr) return absl::OkStatus();
+  const std::vector<absl::Status> before = CheckAsPeer(current, files);
+  const std::vector<absl::Status> after = CheckAsPeer(next, files);
+  for (size_t i = 0; i < after.size(); ++i) {
+    if (before[i].ok() && !after[i].ok()) return after[i];
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -95,11 +110,8 @@ bool Source::Reload() {
     seen_.emplace(std::move(pem));
   }
   if (waiting_ == nullptr) return changed;
-  if (const char* fault = current_ == nullptr ? nullptr : FaultOfRenewal(*current_, *waiting_)) {
-    verdict_ = InvalidArgument("certificate {}: {}", options_.files.cert_path, fault);
-    return changed;
-  }
-  verdict_ = absl::OkStatus();
+  if (current_ != nullptr) verdict_ = CheckRenewal(*current_, *waiting_, options_.files);
+  if (!verdict_.ok()) return changed;
   current_ = std::exchange(waiting_, nullptr);
   return true;
 }
@@ -109,6 +121,24 @@ absl::Status CheckFiles(const Files& files, Side side) {
   return Source({.files = files, .side = files.enabled() ? side : Side::kClient})
       .Current()
       .status();
+}
+
+absl::Status ReviewServerFiles(const Files& files, bool strict,
+                               std::vector<std::string>* warnings) {
+  if (!files.enabled()) return absl::OkStatus();
+  const absl::StatusOr<Pem> pem = ReadParts(files, {});
+  if (!pem.ok()) {
+    if (strict) warnings->push_back(fmt::format("cannot check the {}", Message(pem.status())));
+    return absl::OkStatus();
+  }
+  const auto context = Context::Make(*pem, files, Side::kServer);
+  if (!context.ok()) return strict ? context.status() : absl::OkStatus();
+  for (const absl::Status& result : CheckAsPeer(**context, files)) {
+    if (result.ok()) continue;
+    warnings->push_back(fmt::format("{}; expect peers to refuse it", Message(result)));
+    break;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace tikv::tls

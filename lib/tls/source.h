@@ -7,6 +7,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "lib/base/mutex.h"
 #include "lib/tls/context.h"
@@ -46,13 +48,18 @@ class Source {
   std::optional<absl::StatusOr<Pem>> seen_ ABSL_GUARDED_BY(mutex_);  // At the last look.
   absl::Status verdict_ ABSL_GUARDED_BY(mutex_);                     // On what was seen.
   std::shared_ptr<const Context> current_ ABSL_GUARDED_BY(mutex_);
-  // What was seen, while it is held back for the dates of its certificate.
+  // What was seen, while it is held back because peers would refuse its certificate.
   std::shared_ptr<const Context> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 // For a quick error at the start.  OK if the files are usable, or if there are none.  A server
 // without a certificate only connects to others with them.
 absl::Status CheckFiles(const Files& files, Side side);
+
+// Warns of files with which a server starts, but which its peers will probably refuse.  It may
+// serve once they are replaced.  `strict` is for --config-check: unusable files are an error then,
+// and unreadable ones a warning, since the check may run on another machine.
+absl::Status ReviewServerFiles(const Files& files, bool strict, std::vector<std::string>* warnings);
 
 // Why peers refuse the dates of its certificate now, as a static text, or null.
 const char* FaultOfDates(const Context& context);

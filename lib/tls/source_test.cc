@@ -1,5 +1,6 @@
 #include "lib/tls/source.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
@@ -21,6 +22,8 @@ namespace tikv::tls {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::StartsWith;
+using Holder = http::TestCertificates::Holder;
 
 std::string TextOf(const std::string& path) {
   std::ifstream in(path);
@@ -58,7 +61,10 @@ class SourceTest : public ::testing::TestWithParam<Side> {
   }
 
   http::TestCertificates certificates_;
-  const Files files_{certificates_.ca_path(), certificates_.cert_path(), certificates_.key_path()};
+  const Files files_{.ca_path = certificates_.ca_path(),
+                     .cert_path = certificates_.cert_path(),
+                     .key_path = certificates_.key_path(),
+                     .own_hosts = {"127.0.0.1", "tikv"}};
   std::vector<absl::Status> reports_;
   Source source_{Options()};
 };
@@ -145,6 +151,54 @@ TEST_P(SourceTest, KeepsACertificateThatItsCaTrustsRatherThanOneThatItDoesNot) {
   EXPECT_THAT(reports_.at(0).ToString(), HasSubstr("chain"));
   std::ofstream(files_.ca_path) << old_ca << new_ca;
   EXPECT_NE(*source_.Current(), trusted);
+}
+
+// Servers load their files for each side, and neither side may take what peers refuse.
+TEST_P(SourceTest, KeepsGoodFilesRatherThanAnyThatPeersRefuse) {
+  const std::pair<Holder, const char*> faults[] = {
+      {{.usages = "serverAuth"}, "clientAuth"},
+      {{.ca_usages = "serverAuth"}, "clientAuth"},
+      {{.common_names = {"a", "b"}}, "common names"},
+      {{.ca_seconds = -1}, "valid root"},
+      {{.alt_names = "DNS:tikv"}, "name 127.0.0.1"},
+      {{.alt_names = "IP:127.0.0.1,DNS:b"}, "name tikv"}};
+  const auto good = *source_.Current();
+  for (const auto& [holder, reason] : faults) {
+    certificates_.Replace("one", holder);
+    EXPECT_EQ(*source_.Current(), good) << reason;
+    EXPECT_THAT(reports_.back().ToString(), HasSubstr(reason));
+  }
+}
+
+TEST_P(SourceTest, TakesARenewalThatIsNoWorse) {
+  certificates_.Replace("one", {.alt_names = "DNS:other"});
+  Source source({.files = files_, .side = GetParam(), .interval = {}});
+  const auto before = *source.Current();
+  certificates_.Replace("one", {.alt_names = "DNS:other"});
+  EXPECT_NE(*source.Current(), before);
+}
+
+TEST(ReviewTest, WarnsOfWhatPeersRefuseAndIsStrictAboutWhatAStartRefuses) {
+  http::TestCertificates made;
+  const Files files{made.ca_path(), made.cert_path(), made.key_path(), {}, {}, {"tikv"}};
+  const auto review = [&files](bool strict) {
+    std::vector<std::string> warnings;
+    const absl::Status status = ReviewServerFiles(files, strict, &warnings);
+    return status.ok() ? fmt::format("{}", fmt::join(warnings, "|")) : status.ToString();
+  };
+  EXPECT_THAT(review(true), StartsWith("cannot check the certificate " + files.cert_path));
+  EXPECT_EQ(review(false), "");
+  made.Replace("one");
+  EXPECT_EQ(review(true), "");
+  made.Replace("one", {.usages = "serverAuth"});
+  EXPECT_THAT(review(true), StartsWith("INVALID_ARGUMENT"));
+  EXPECT_EQ(review(false), "");
+  for (const Holder& holder :
+       {Holder{.seconds = -1}, Holder{.ca_seconds = -1}, Holder{.alt_names = "DNS:other"}}) {
+    made.Replace("one", holder);
+    EXPECT_THAT(review(false), StartsWith("certificate " + files.cert_path));
+    EXPECT_EQ(review(true), review(false));
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(BothSides, SourceTest, ::testing::Values(Side::kClient, Side::kServer));

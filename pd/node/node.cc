@@ -29,7 +29,6 @@
 #include "lib/rpc/channel.h"
 #include "lib/rpc/connection_limit.h"
 #include "lib/rpc/library_log.h"
-#include "lib/rpc/members_only.h"
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
@@ -123,7 +122,7 @@ struct Node {
   void Stop();
   void OnFatal(const absl::Status& status);
 
-  rpc::TlsFiles Tls() const;
+  rpc::TlsFiles Tls() const { return TlsFilesOf(config); }
 
   const CommandLine command;
   const NodeConfig config;
@@ -154,12 +153,6 @@ struct Node {
   std::unique_ptr<rpc::Server> client_server, peer_server;
   std::optional<rpc::ServerMetrics> client_server_metrics, peer_server_metrics;
 };
-
-rpc::TlsFiles Node::Tls() const {
-  const NodeConfig::Security& s = config.security;
-  return rpc::AdmittingMembers(
-      {s.cacert_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san}, s.member_cn);
-}
 
 absl::Status Node::OpenLog() {
   std::shared_ptr<log::Output> output = log::StderrOutput();

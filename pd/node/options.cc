@@ -12,6 +12,9 @@
 #include "lib/encryption/key_ring.h"
 #include "lib/env/posix/environment.h"
 #include "lib/env/posix/file_system.h"
+#include "lib/rpc/members_only.h"
+#include "lib/rpc/resolver.h"
+#include "lib/tls/source.h"
 #include "pd/core/config_file.h"
 #include "pd/node/reference.h"
 #include "pd/schedule/scheduler_keys.h"
@@ -165,6 +168,17 @@ CommandLine Failed(const absl::Status& why) {
 std::string ReportedVersion() { return "v8.5.4"; }
 std::string OwnVersion() { return "v" + BuildVersion(); }
 
+tls::Files TlsFilesOf(const NodeConfig& config) {
+  const NodeConfig::Security& s = config.security;
+  tls::Files files{s.cacert_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san};
+  for (const std::string& url :
+       SplitCommas(config.advertise_client_urls + "," + config.advertise_peer_urls)) {
+    if (const auto parts = rpc::ParseHostPort(url); parts.ok())
+      files.own_hosts.push_back(parts->host);
+  }
+  return rpc::AdmittingMembers(std::move(files), s.member_cn);
+}
+
 CommandLine ParseCommandLine(int argc, char** argv) {
   using Action = CommandLine::Action;
   CLI::App app{"pd-server: the placement driver of a TiKV cluster", "pd-server"};
@@ -195,6 +209,11 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     PosixFileSystem files;
     status = encryption::CheckMasterKey(&files, out.config.security.encryption,
                                         flags.require_encryption);
+  }
+  if (status.ok()) {
+    NodeConfig complete = out.config;
+    complete.Complete();
+    status = tls::ReviewServerFiles(TlsFilesOf(complete), flags.config_check, &out.warnings);
   }
   if (!status.ok()) return Failed(status);
   if (!flags.metrics_addr.value_or("").empty()) {

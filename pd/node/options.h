@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "lib/config/expected_identity.h"
+#include "lib/tls/files.h"
 #include "pd/node/config.h"
 
 namespace tikv::pd {
@@ -24,6 +25,9 @@ struct CommandLine {
 
 // Defaults, then the file, then the flags.
 CommandLine ParseCommandLine(int argc, char** argv);
+
+// For the connections that the server takes, and for those that it makes.
+tls::Files TlsFilesOf(const NodeConfig& config);
 
 // "v8.5.4": what clients gate features on, and our own version.
 std::string ReportedVersion();

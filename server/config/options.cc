@@ -14,6 +14,9 @@
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
 #include "lib/env/posix/open_files.h"
+#include "lib/rpc/members_only.h"
+#include "lib/rpc/resolver.h"
+#include "lib/tls/source.h"
 
 namespace tikv::server {
 namespace {
@@ -163,6 +166,17 @@ std::string VersionText() {
       BuildVersion(), BuildCommit(), ReportedVersion(), __VERSION__);
 }
 
+tls::Files TlsFilesOf(const NodeConfig& config) {
+  const SecurityConfig& s = config.security;
+  tls::Files files{s.ca_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san};
+  for (const std::string& address :
+       {config.server.advertise_addr, config.server.advertise_peer_addr}) {
+    if (const auto parts = rpc::ParseHostPort(address); parts.ok())
+      files.own_hosts.push_back(parts->host);
+  }
+  return rpc::AdmittingMembers(std::move(files), s.member_cn);
+}
+
 CommandLine ParseCommandLine(int argc, char** argv) {
   using Action = CommandLine::Action;
   CLI::App app{"tikv-server: a store of a TiKV cluster", "tikv-server"};
@@ -188,6 +202,11 @@ CommandLine ParseCommandLine(int argc, char** argv) {
   if (status.ok() && (flags.config_check || flags.require_encryption)) {
     status = encryption::CheckMasterKey(&files, out.config.security.encryption,
                                         flags.require_encryption);
+  }
+  if (status.ok()) {
+    NodeConfig complete = out.config;
+    complete.Complete();
+    status = tls::ReviewServerFiles(TlsFilesOf(complete), flags.config_check, &out.warnings);
   }
   if (!status.ok()) return Ended(Action::kFail, std::string(Message(status)) + "\n");
   if (!flags.metrics_addr.value_or("").empty()) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/config/expected_identity.h"
+#include "lib/tls/files.h"
 #include "server/config/config.h"
 
 namespace tikv::server {
@@ -26,6 +27,9 @@ struct CommandLine {
 
 // Defaults, then the file, then the flags.  Reads the file named by --config.
 CommandLine ParseCommandLine(int argc, char** argv);
+
+// For the connections that the server takes, and for those that it makes.
+tls::Files TlsFilesOf(const NodeConfig& config);
 
 // "8.5.4": what clients and PD gate features on.
 std::string_view ReportedVersion();

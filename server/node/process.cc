@@ -9,7 +9,6 @@
 #include "lib/log/file_output.h"
 #include "lib/metrics/process.h"
 #include "lib/rpc/library_log.h"
-#include "lib/rpc/members_only.h"
 #include "server/process/heap_profile.h"
 
 namespace tikv::server {
@@ -114,11 +113,7 @@ void Process::SetQuota(const QuotaConfig& quota) {
                       .max_delay = quota.max_delay_duration});
 }
 
-rpc::TlsFiles Process::Tls() const {
-  const SecurityConfig& s = config.security;
-  return rpc::AdmittingMembers(
-      {s.ca_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san}, s.member_cn);
-}
+rpc::TlsFiles Process::Tls() const { return TlsFilesOf(config); }
 
 std::unique_ptr<http::Server> Process::NewStatusServer(http::Router* router) {
   if (!config.security.cert_allowed_cn.empty() || !config.security.cert_allowed_san.empty()) {

@@ -22,6 +22,8 @@ class TestCertificates {
     std::string alt_names = "IP:127.0.0.1,DNS:tikv";
     long seconds = 3600;  // Until it expires.
     std::string usages;   // Extended key usages; without them, all are allowed.
+    long ca_seconds = 3600;
+    std::string ca_usages;
   };
 
   TestCertificates() {
@@ -39,7 +41,9 @@ class TestCertificates {
   // A new authority of that name, and a certificate for "tikv" at 127.0.0.1.
   void Replace(const char* authority) { Replace(authority, Holder()); }
   void Replace(const char* authority, const Holder& holder) {
-    const Pair ca = Issue({.common_names = {authority}}, nullptr);
+    const Pair ca = Issue(
+        {.common_names = {authority}, .seconds = holder.ca_seconds, .usages = holder.ca_usages},
+        nullptr);
     const Pair own = Issue(holder, &ca);
     Write(ca_path(), [&](BIO* b) { PEM_write_bio_X509(b, ca.certificate.get()); });
     Write(key_path(), [&](BIO* b) {
@@ -83,8 +87,8 @@ class TestCertificates {
       Extend(x, NID_basic_constraints, "critical,CA:TRUE");
     } else {
       Extend(x, NID_subject_alt_name, holder.alt_names.c_str());
-      if (!holder.usages.empty()) Extend(x, NID_ext_key_usage, holder.usages.c_str());
     }
+    if (!holder.usages.empty()) Extend(x, NID_ext_key_usage, holder.usages.c_str());
     X509_sign(x, issuer == nullptr ? made.key.get() : issuer->key.get(), EVP_sha256());
     return made;
   }

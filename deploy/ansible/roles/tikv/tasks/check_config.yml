@@ -10,9 +10,10 @@
       the data folder or TLS files.
     quiet: true
 
+# The program would check the installed TLS files, which this run may be about to replace.
 - name: Check the configuration with the new program
   ansible.builtin.copy:
-    content: "{{ tikv_config_text }}"
+    content: "{{ tikv_config_text | regex_replace('/etc/tikv/(?=ca[.]crt|tls[.]crt|tls[.]key)', tikv_cache ~ '/') }}"
     dest: "{{ tikv_tidb_cache if tikv_server == 'tidb' else tikv_cache }}/{{ tikv_server }}.toml"
     mode: "0644"
     validate: "{{ tikv_config_check }} --config %s"

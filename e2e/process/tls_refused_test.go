@@ -1,0 +1,67 @@
+package process
+
+import (
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"e2e/process/cluster"
+)
+
+// serverOnly makes a certificate that no server accepts from a client.
+func serverOnly(t *testing.T, authority *cluster.TLS) *cluster.TLS {
+	cert, key, err := authority.SignWith(func(c *x509.Certificate) {
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	})
+	succeed(t, err)
+	return &cluster.TLS{Cert: cert, Key: key}
+}
+
+// A store that keeps its old certificate must do so for the connections that it makes, too.
+func TestTLSRefusedRenewal(t *testing.T) {
+	good, err := cluster.NewTLS(t.TempDir(), "tikv")
+	succeed(t, err)
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, TLS: good})
+	dir, store := t.TempDir(), c.Stores[0]
+	swapSecret(t, dir, good, good)
+	store.Kill()
+	succeed(t, store.EditConfig(good.Cert, dir+"/tls.crt"))
+	succeed(t, store.EditConfig(good.Key, dir+"/tls.key"))
+	succeed(t, store.Start())
+	caller := tlsCaller{good.CA, good.Cert, good.Key}
+	mustServe(t, caller.rawClient(t, c), "renewal")
+	succeed(t, c.TransferLeader(testContext(t), "renewal", store))
+
+	swapSecret(t, dir, serverOnly(t, good), good)
+	await(t, "the store to refuse the files", func() bool {
+		_ = caller.call(t, store.Addrs[0], "/no.Such/Method") // It looks when somebody connects.
+		return strings.Contains(store.Read("tikv.log"), "keeping the old ones")
+	})
+	// A quorum now needs new connections from that store.
+	c.Stores[2].Kill()
+	restartTogether(t, c.PDs[0], c.Stores[1])
+	mustServe(t, caller.rawClient(t, c), "renewal")
+}
+
+func TestTLSConfigCheck(t *testing.T) {
+	good, err := cluster.NewTLS(t.TempDir(), "tikv")
+	succeed(t, err)
+	bad := serverOnly(t, good)
+	for program, start := range map[string]string{
+		"tikv-server": "[security]\nca-path",
+		"pd-server":   "client-urls = 'https://127.0.0.1:2379'\npeer-urls = 'https://127.0.0.1:2380'\n[security]\ncacert-path",
+	} {
+		check := func(code int, cert, key string) string {
+			path := filepath.Join(t.TempDir(), "config.toml")
+			text := fmt.Sprintf("%s = %q\ncert-path = %q\nkey-path = %q\n", start, good.CA, cert, key)
+			succeed(t, os.WriteFile(path, []byte(text), 0o600))
+			return exitsWith(t, code, nil, program, "--config", path, "--config-check")
+		}
+		check(0, good.Cert, good.Key)
+		check(0, good.Cert+".elsewhere", good.Key)
+		wants(t, check(1, bad.Cert, bad.Key), bad.Cert, "clientAuth")
+	}
+}
