@@ -138,7 +138,9 @@ TEST_F(RegionTaskTest, AFenceIsNotTheCallersMistake) {
       {FenceKind::kNone, FailureCause::kUnavailable}};
   for (const auto& [fence, cause] : causes) {
     RawGetResponse response;
-    protocol::DeclareFence(response.mutable_region_error()->mutable_flashbackinprogress(), fence);
+    auto* closed = response.mutable_region_error()->mutable_flashbackinprogress();
+    closed->set_flashback_start_ts(fence == FenceKind::kNone ? 1 : protocol::FenceToken(fence, 1));
+    protocol::DeclareFence(closed, fence);
     stores_.answer = [&](const auto&, const auto&) { return Reply(response); };
     EXPECT_EQ(CauseOf(Get().status()), cause);
   }
