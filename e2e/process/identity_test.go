@@ -165,6 +165,8 @@ func TestIdentityOfDamagedData(t *testing.T) {
 		{"pd-server", c.PDs[0], "meta/log/*", "meta/db/*", nil},
 		{"pd-server", c.PDs[0], "meta/log/[^L]*", "meta/db/CURRENT", nil}, // LOCK stays.
 		{"pd-server", c.PDs[0], "meta/db/CURRENT", "meta/db/*.log", nil},
+		{"pd-server", c.PDs[0], "meta", "region-meta/*", nil},
+		{"pd-server", c.PDs[0], "meta/*", "region-meta/*", nil},
 		{"pd-server", c.Stores[0], "LOCK", "db/*", env},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")

@@ -245,10 +245,12 @@ absl::Status Node::OpenStorage() {
   ASSIGN_OR_RETURN(
       keys, encryption::KeyRing::Open(&fs, &clock, config.data_dir, config.security.encryption));
   data_files.emplace(&fs, keys.get(), ".snap");
-  ASSIGN_OR_RETURN(
-      storage,
-      meta::Storage::Open(&*data_files, config.data_dir, std::bind_front(OpenEngine, keys.get()),
-                          seed, {.must_exist = !command.expected.empty(), .keys = keys.get()}));
+  // Only a member with an identity keeps regions.  It must not found another cluster beside them.
+  const bool has_regions = fs.Exists(JoinPath(config.data_dir, "region-meta/CURRENT"));
+  const bool must_exist = !command.expected.empty() || (has_regions && config.join.empty());
+  ASSIGN_OR_RETURN(storage, meta::Storage::Open(&*data_files, config.data_dir,
+                                                std::bind_front(OpenEngine, keys.get()), seed,
+                                                {.must_exist = must_exist, .keys = keys.get()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), Tls());

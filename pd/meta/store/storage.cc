@@ -63,11 +63,12 @@ absl::Status PutWithoutLog(const Storage::Records& records, StateMachine* machin
   return applied.response.status();
 }
 
-absl::StatusOr<bool> HasFiles(FileSystem* fs, const std::string& dir) {
-  const auto files = fs->List(dir);
-  if (absl::IsNotFound(files.status())) return false;
-  RETURN_IF_ERROR(files.status());
-  return !files->empty();
+// Empty if the folder is missing, or is the root of a new file system.
+absl::StatusOr<std::vector<std::string>> FilesIn(FileSystem* fs, const std::string& dir) {
+  auto files = fs->List(dir);
+  if (absl::IsNotFound(files.status())) return std::vector<std::string>();
+  if (files.ok()) std::erase(*files, "lost+found");
+  return files;
 }
 
 absl::Status LogIsLost(const std::string& dir) {
@@ -95,17 +96,25 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(FileSystem* fs, const std
                                                        const EngineFactory& new_engine,
                                                        uint64_t seed, StorageOptions options) {
   std::unique_ptr<Storage> storage(new Storage(fs, JoinPath(data_dir, "meta")));
-  RETURN_IF_ERROR(fs->CreateDirs(storage->dir_));
-  ASSIGN_OR_RETURN(const bool has_log, HasFiles(fs, JoinPath(storage->dir_, "log")));
-  ASSIGN_OR_RETURN(const bool has_db, HasFiles(fs, JoinPath(storage->dir_, "db")));
+  const std::string& dir = storage->dir_;
+  ASSIGN_OR_RETURN(const auto log_files, FilesIn(fs, JoinPath(dir, "log")));
+  ASSIGN_OR_RETURN(const auto db_files, FilesIn(fs, JoinPath(dir, "db")));
   // The log is created first.  A new one would be in the way of the real one.
-  if (has_db && !has_log) return LogIsLost(storage->dir_);
+  if (log_files.empty() && !db_files.empty()) return LogIsLost(dir);
+  if (log_files.empty() && options.must_exist) {
+    return DataLoss(
+        "{} is missing or empty, but this member has run before; bring that folder back, or "
+        "replace this member",
+        dir);
+  }
+  RETURN_IF_ERROR(fs->CreateDirs(dir));
   RETURN_IF_ERROR(storage->OpenLog(options, seed));
-  if (options.must_exist && !(storage->identity_ && has_db)) {
-    return DataLoss("{} is damaged: {} is missing", storage->dir_,
+  if (options.must_exist && (!storage->identity_ || db_files.empty())) {
+    return DataLoss("{} is damaged: {} is missing", dir,
                     storage->identity_ ? "the database" : "the member's identity");
   }
-  if (has_db && !storage->identity_) RETURN_IF_ERROR(storage->DiscardFirstStart(new_engine));
+  if (!storage->identity_ && !db_files.empty())
+    RETURN_IF_ERROR(storage->DiscardFirstStart(new_engine));
   RETURN_IF_ERROR(storage->OpenEngine(new_engine));
   return storage;
 }
@@ -134,7 +143,9 @@ absl::Status Storage::DiscardFirstStart(const EngineFactory& new_engine) {
     RETURN_IF_ERROR((*engine)->Close());
     if (machine->applied_index() > kFirstIndex) return LogIsLost(dir_);
   }
-  return RemoveAll(fs_, db);
+  ASSIGN_OR_RETURN(const auto files, FilesIn(fs_, db));  // The folder may be a mount point.
+  for (const std::string& name : files) RETURN_IF_ERROR(RemoveAll(fs_, JoinPath(db, name)));
+  return absl::OkStatus();
 }
 
 absl::Status Storage::OpenEngine(const EngineFactory& new_engine) {
