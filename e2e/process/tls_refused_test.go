@@ -2,11 +2,13 @@ package process
 
 import (
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"e2e/process/cluster"
 )
@@ -44,6 +46,32 @@ func TestTLSRefusedRenewal(t *testing.T) {
 	c.Stores[2].Kill()
 	restartTogether(t, c.PDs[0], c.Stores[1])
 	mustServe(t, caller.rawClient(t, c), "renewal")
+}
+
+// No port may show a certificate that was meant for another machine, or for a client.
+func TestTLSRenewalOfAnotherHolder(t *testing.T) {
+	good, err := cluster.NewTLS(t.TempDir(), "tikv")
+	succeed(t, err)
+	dir, kept := t.TempDir(), t.TempDir()
+	swapSecret(t, kept, good, good) // SignFor writes over the files of the same name.
+	swapSecret(t, dir, good, good)
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 1, PDConfig: "[security]\nmember-cn = ['tikv']\n",
+		TLS: &cluster.TLS{CA: good.CA, Cert: dir + "/tls.crt", Key: dir + "/tls.key", MemberCN: "tikv"}})
+	store, caller := c.Stores[0], tlsCaller{good.CA, kept + "/tls.crt", kept + "/tls.key"}
+	for _, wrong := range []struct{ name, host, reason string }{
+		{"client", "127.0.0.1", "is not in member-cn"},
+		{"tikv", "elsewhere.test", "does not name 127.0.0.1"},
+	} {
+		cert, key, err := good.SignFor(pkix.Name{CommonName: wrong.name}, wrong.host)
+		succeed(t, err)
+		swapSecret(t, dir, &cluster.TLS{Cert: cert, Key: key}, good)
+		swapped := time.Now()
+		await(t, "each port to look at the files", func() bool {
+			due := time.Since(swapped) > time.Second
+			awaitListeners(t, c, caller, true)
+			return due && strings.Contains(store.Read("tikv.log"), wrong.reason)
+		})
+	}
 }
 
 func TestTLSConfigCheck(t *testing.T) {

@@ -251,7 +251,10 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
 tls::Source& TlsOf(Core* core) {
   const ClientOptions& o = core->options;
   if (core->tls) return *core->tls;
-  return core->tls.emplace(tls::SourceOptions{.files = {o.ca_path, o.cert_path, o.key_path},
+  return core->tls.emplace(tls::SourceOptions{.files = {.ca_path = o.ca_path,
+                                                        .cert_path = o.cert_path,
+                                                        .key_path = o.key_path,
+                                                        .own_names = o.own_names},
                                               .texts = {o.ca, o.cert, o.key},
                                               .on_reload = o.on_tls_reload});
 }

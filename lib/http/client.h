@@ -20,7 +20,8 @@ struct ClientOptions {
   std::string ca_path;  // https: whom to trust; empty: the system's store.
   std::string cert_path;
   std::string key_path;
-  std::string ca, cert, key;  // The same as PEM texts, in place of files.
+  std::string ca, cert, key;           // The same as PEM texts, in place of files.
+  std::vector<std::string> own_names;  // As in tls::Files.
   size_t max_body_bytes = 256 << 20;
   // Told, on the I/O thread, when replaced files were taken up, or why the old ones stay.
   std::function<void(const absl::Status&)> on_tls_reload;

@@ -40,6 +40,8 @@ absl::Status CheckMember(const std::vector<std::string>& member_names,
 }
 
 tls::Files AdmittingMembers(tls::Files files, const std::vector<std::string>& member_names) {
+  const bool by_name_alone = member_names.empty() && files.allowed_alt_names.empty();
+  files.own_names = by_name_alone ? files.allowed_names : member_names;
   if (files.allowed_names.empty() && files.allowed_alt_names.empty()) return files;
   files.allowed_names.insert(files.allowed_names.end(), member_names.begin(), member_names.end());
   return files;

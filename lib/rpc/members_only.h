@@ -33,7 +33,8 @@ void CheckRequestsOfOthers(Server* server, const std::string& path,
 absl::Status CheckMember(const std::vector<std::string>& member_names,
                          std::string_view certificate_name, std::string_view method);
 
-// `files` with the members among its allowed names, unless it allows everybody.
+// `files` with the members among its allowed names, unless it allows everybody.  Sets `own_names`
+// too.
 tls::Files AdmittingMembers(tls::Files files, const std::vector<std::string>& member_names);
 
 }  // namespace tikv::rpc

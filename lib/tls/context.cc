@@ -215,6 +215,14 @@ absl::Status Context::CheckHost(const std::string& host) const {
                : InvalidArgument("it does not name {}, which this server advertises", host);
 }
 
+absl::Status Context::CheckName(const std::vector<std::string>& admitted) const {
+  if (pem_.cert.empty() || admitted.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const Peer own, Identify(SSL_CTX_get0_certificate(native_)));
+  if (std::ranges::find(admitted, own.name) != admitted.end()) return absl::OkStatus();
+  return InvalidArgument("its name \"{}\" is not in member-cn or, without that, in cert-allowed-cn",
+                         own.name);
+}
+
 void Context::CopyTo(SSL_CTX* other) const {
   SSL_CTX_set1_cert_store(other, SSL_CTX_get_cert_store(native_));
   if (pem_.cert.empty()) return;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "lib/tls/files.h"
 #include "lib/tls/validity.h"
@@ -53,6 +54,7 @@ class Context {
   absl::Status CheckUsage() const;  // Also refuses several common names.  OK without a CA.
   absl::Status CheckChain() const;  // OK without a CA.
   absl::Status CheckHost(const std::string& host) const;
+  absl::Status CheckName(const std::vector<std::string>& admitted) const;  // OK if there are none.
 
  private:
   Context(ssl_ctx_st* native, Side side) : native_(native), side_(side) {}

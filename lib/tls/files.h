@@ -16,8 +16,9 @@ struct Files {
   // its subject alternative names in the second.
   std::vector<std::string> allowed_names;
   std::vector<std::string> allowed_alt_names;
-  std::vector<std::string>
-      own_hosts;  // For servers: the names and IP addresses that they advertise.
+  // For servers: what their own certificate should have.
+  std::vector<std::string> own_hosts;  // All of these, which they advertise.
+  std::vector<std::string> own_names;  // One of these, which their peers admit.  Empty: any.
 
   // Whether a server uses TLS.
   bool enabled() const { return !cert_path.empty(); }

@@ -56,7 +56,7 @@ std::vector<absl::Status> CheckAsPeer(const Context& context, const Files& files
   const char* dates = FaultOfDates(context);
   std::vector<absl::Status> results = {
       dates == nullptr ? absl::OkStatus() : InvalidArgument("{}", dates), context.CheckUsage(),
-      context.CheckChain()};
+      context.CheckChain(), context.CheckName(files.own_names)};
   for (const std::string& host : files.own_hosts) results.push_back(context.CheckHost(host));
   for (absl::Status& result : results) result = Annotate(result, "certificate " + files.cert_path);
   return results;

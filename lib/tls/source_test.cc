@@ -64,7 +64,8 @@ class SourceTest : public ::testing::TestWithParam<Side> {
   const Files files_{.ca_path = certificates_.ca_path(),
                      .cert_path = certificates_.cert_path(),
                      .key_path = certificates_.key_path(),
-                     .own_hosts = {"127.0.0.1", "tikv"}};
+                     .own_hosts = {"127.0.0.1", "tikv"},
+                     .own_names = {"pd", "tikv"}};
   std::vector<absl::Status> reports_;
   Source source_{Options()};
 };
@@ -159,6 +160,7 @@ TEST_P(SourceTest, KeepsGoodFilesRatherThanAnyThatPeersRefuse) {
       {{.usages = "serverAuth"}, "clientAuth"},
       {{.ca_usages = "serverAuth"}, "clientAuth"},
       {{.common_names = {"a", "b"}}, "common names"},
+      {{.common_names = {"other"}}, "member-cn"},
       {{.ca_seconds = -1}, "valid root"},
       {{.alt_names = "DNS:tikv"}, "name 127.0.0.1"},
       {{.alt_names = "IP:127.0.0.1,DNS:b"}, "name tikv"}};

@@ -370,6 +370,7 @@ void Node::RegisterServices() {
   client.ca_path = config.security.cacert_path;
   client.cert_path = config.security.cert_path;
   client.key_path = config.security.key_path;
+  client.own_names = Tls().own_names;
   http_client = std::make_unique<http::Client>(client);
   HttpContext http_context;
   http_context.cluster = &member->cluster();

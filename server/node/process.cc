@@ -129,9 +129,8 @@ std::unique_ptr<http::Server> Process::NewStatusServer(http::Router* router) {
   options.max_connections =
       std::min<uint64_t>(options.max_connections, config.open_file_shares().status_connections);
   options.cores = [this] { return MachineCores(&files); };
-  options.tls.ca_path = config.security.ca_path;
-  options.tls.cert_path = config.security.cert_path;
-  options.tls.key_path = config.security.key_path;
+  options.tls = Tls();
+  options.tls.allowed_names = options.tls.allowed_alt_names = {};  // They apply by route here.
   return std::make_unique<http::Server>(options, router);
 }
 
