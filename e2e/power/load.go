@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -161,10 +162,11 @@ func (c *clients) load(ctx context.Context, l *ledger, writers int, seed int64) 
 			run(keys.once, int64(w))
 		}
 	}
-	n := firstNumber()
+	n, usable := firstNumber(), rand.New(rand.NewSource(seed)).Perm(50)
 	run(func(random *rand.Rand) bool {
 		n++
-		key := fmt.Sprintf("%setcd/%d", keyPrefix, random.Intn(50))
+		at := random.Intn(len(usable))
+		key := fmt.Sprintf("%setcd/%d", keyPrefix, usable[at])
 		remove := random.Intn(5) == 0
 		l.begin(l.etcd, key, n, remove)
 		var err error
@@ -175,8 +177,12 @@ func (c *clients) load(ctx context.Context, l *ledger, writers int, seed int64) 
 		}
 		if err == nil {
 			l.end(l.etcd, key)
+			return true
 		}
-		return err == nil // Two writes under way at once would be in no order.
+		// It may still arrive, and two writes of a key would be in no order.  An election is enough for this.
+		usable = slices.Delete(usable, at, at+1)
+		time.Sleep(50 * time.Millisecond)
+		return len(usable) > 0
 	}, 100)
 	run(func(*rand.Rand) bool {
 		if ts, err := c.timestamp(ctx); err == nil {
