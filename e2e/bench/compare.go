@@ -15,9 +15,10 @@ import (
 type release struct {
 	version, commit string
 	figures         []referenceFigure
+	optimized       bool // TiKV was compared with its optimized build, whereas --versus runs its release build.
 }
 
-var releases = []release{{"0.1.0", "f95588e", firstFigures}, {"0.2.0", "e77e8b5e", secondFigures}}
+var releases = []release{{"0.1.0", "f95588e", firstFigures, false}, {"0.2.0", "e77e8b5e", secondFigures, true}}
 
 const cpuWithPD = "cpu_with_pd_us_per_op"
 
@@ -195,9 +196,16 @@ func caveat(runs []Run) string {
 			return fmt.Sprintf("The large lines had %d rows, and TiKV's had %d.", run.Rows, largeRows)
 		case run.StoreConfig != "":
 			return "Not the default configuration."
+		case countsOptimizationTwice(run.Results):
+			return "Too high: both the gain and the release's ratio include the optimized build's lead.  Use BUILD=release."
 		}
 	}
 	return ""
+}
+
+func countsOptimizationTwice(results []Result) bool {
+	return slices.ContainsFunc(results, func(r Result) bool { return buildName(r.Build) == "optimized" }) &&
+		slices.ContainsFunc(results, func(r Result) bool { return releaseIn(r.Build).optimized })
 }
 
 func printComparisons(all []Comparison, caveat string) {

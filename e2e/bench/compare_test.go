@@ -37,6 +37,15 @@ func TestEachReleaseHasItsOwnRatios(t *testing.T) {
 	require.InDelta(t, 2.5*2.9, compare(loadsOf("/cache/release-e77e8b5e0000/bin"))[0].TimesCheaper, 1e-9)
 }
 
+func TestOptimizationCountsOnce(t *testing.T) {
+	caveatOf := func(ours, reference string) string {
+		return caveat([]Run{{Rows: largeRows, Results: []Result{{Build: ours}, {Build: reference}}}})
+	}
+	require.Contains(t, caveatOf("/new/build/optimized/bin", "/cache/release-e77e8b5e0000/bin"), "BUILD=release")
+	require.Empty(t, caveatOf("/new/build/release/bin", "/cache/release-e77e8b5e0000/bin"))
+	require.Empty(t, caveatOf("/new/build/optimized/bin", "/cache/release-f95588e7f478/bin"))
+}
+
 func TestOtherBuildsSayNothingAboutTiKV(t *testing.T) {
 	require.Empty(t, compare(loadsOf("/old/bin")))
 }

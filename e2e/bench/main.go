@@ -337,7 +337,8 @@ func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a build and holds it against the original's figures.
 
   make bench                                    all but the long lines, about 45 minutes
-  make bench ARGS="--compared --versus 0.2.0"   the comparison with TiKV
+  make bench ARGS="--compared --versus 0.2.0" BUILD=release
+                                                the comparison with TiKV
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes
