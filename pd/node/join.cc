@@ -47,8 +47,11 @@ absl::StatusOr<uint64_t> FindOurselves(const MemberListResponse& list, const Nod
   const std::vector<std::string> clients = SplitCommas(config.advertise_client_urls);
   for (const etcdserverpb::Member& member : list.members()) {
     if (member.name() == config.name && HasStarted(member)) {
-      return FailedPrecondition("missing data or join a duplicated pd: the cluster has a member {}",
-                                config.name);
+      return FailedPrecondition(
+          "missing data or join a duplicated pd: the cluster has a member {}; if this is that "
+          "member, put its own folder in place of the new {}/meta, or remove the member from the "
+          "cluster first",
+          config.name, config.data_dir);
     }
   }
   for (const etcdserverpb::Member& member : list.members()) {

@@ -50,7 +50,7 @@ absl::Status RaftDriver::Open(Random* random) {
   if (applied < deps_.log->TruncatedIndex(kRaftGroup)) {
     return DataLoss(
         "the metadata ends at entry {}, but the log begins after entry {}: the data "
-        "directory is damaged",
+        "directory is damaged; bring back meta/db, or replace this member",
         applied, deps_.log->TruncatedIndex(kRaftGroup));
   }
   raft::Config config;

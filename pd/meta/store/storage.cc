@@ -110,7 +110,7 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(FileSystem* fs, const std
   RETURN_IF_ERROR(fs->CreateDirs(dir));
   RETURN_IF_ERROR(storage->OpenLog(options, seed));
   if (options.must_exist && (!storage->identity_ || db_files.empty())) {
-    return DataLoss("{} is damaged: {} is missing", dir,
+    return DataLoss("{} is damaged: {} is missing; bring it back, or replace this member", dir,
                     storage->identity_ ? "the database" : "the member's identity");
   }
   if (!storage->identity_ && !db_files.empty())
