@@ -74,6 +74,34 @@ func TestTLSRenewalOfAnotherHolder(t *testing.T) {
 	}
 }
 
+// Peers accept the connections of such a server, and refuse only its calls.
+func TestTLSRecoveryFromAWrongName(t *testing.T) {
+	good, err := cluster.NewTLS(t.TempDir(), "tikv")
+	succeed(t, err)
+	good.MemberCN = "tikv"
+	cert, key, err := good.SignFor(pkix.Name{CommonName: "stranger"}, "127.0.0.1")
+	succeed(t, err)
+	c := startWith(t, cluster.Options{PDs: 3, Stores: 1, TLS: good, PDConfig: "[security]\nmember-cn = ['tikv']\n"})
+	startWrongThenReplace := func(server *cluster.Process, log string) {
+		dir := t.TempDir()
+		swapSecret(t, dir, &cluster.TLS{Cert: cert, Key: key}, good)
+		server.Kill()
+		succeed(t, server.EditConfig(good.Cert, dir+"/tls.crt"))
+		succeed(t, server.EditConfig(good.Key, dir+"/tls.key"))
+		succeed(t, server.Start())
+		await(t, server.Name+" to be refused", func() bool { return strings.Contains(server.Read(log), "is not in security.member-cn") })
+		swapSecret(t, dir, good, good)
+	}
+	caller := tlsCaller{good.CA, good.Cert, good.Key}
+
+	startWrongThenReplace(c.Stores[0], "tikv.log")
+	mustServe(t, caller.rawClient(t, c), "name")
+
+	startWrongThenReplace(c.PDs[0], "pd.log")
+	c.PDs[1].Kill()
+	mustServe(t, caller.rawClient(t, c), "name")
+}
+
 func TestTLSConfigCheck(t *testing.T) {
 	good, err := cluster.NewTLS(t.TempDir(), "tikv")
 	succeed(t, err)

@@ -86,7 +86,14 @@ class GrpcChannel final : public Channel {
 
  private:
   // A channel of gRPC keeps its certificates, so new ones need a new channel.  That waits until the
-  // old one has no connection: the server may not trust them yet.
+  // old one has no connection: the server may not trust them yet.  A new name cannot wait, since a
+  // server keeps the connection of a name whose calls it refuses.
+  bool CanKeepChannel(const tls::Context* latest) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (channel_ == nullptr) return false;
+    if (latest == context_.get()) return true;
+    return latest->name() == context_->name() && channel_->GetState(false) == GRPC_CHANNEL_READY;
+  }
+
   absl::StatusOr<std::shared_ptr<grpc::Channel>> Current(const ChannelState* state) {
     if (state == nullptr) return Cancelled("the channel pool is being closed");
     const MutexLock lock(&mutex_);
@@ -96,10 +103,7 @@ class GrpcChannel final : public Channel {
       if (!loaded.ok()) return Unavailable("{}", Message(loaded.status()));
       context = *std::move(loaded);
     }
-    if (channel_ != nullptr &&
-        (context == context_ || channel_->GetState(false) == GRPC_CHANNEL_READY)) {
-      return channel_;
-    }
+    if (CanKeepChannel(context.get())) return channel_;
     context_ = std::move(context);
     channel_ = grpc::CreateCustomChannel(
         address(), context_ ? CredentialsOf(context_->pem()) : grpc::InsecureChannelCredentials(),

@@ -138,7 +138,10 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, con
     RETURN_IF_ERROR(About("CA certificate", files.ca_path, AnnounceAuthorities(native)));
     RETURN_IF_ERROR(About("certificate", files.cert_path, made->CheckUsage()));
   }
-  if (has_cert) made->validity_ = ValidityOf(native);
+  if (has_cert) {
+    made->validity_ = ValidityOf(native);
+    made->name_ = Identify(SSL_CTX_get0_certificate(native)).value_or(Peer()).name;
+  }
   if (prepare) prepare(native);
   return made;
 }
@@ -219,8 +222,9 @@ absl::Status Context::CheckName(const std::vector<std::string>& admitted) const 
   if (pem_.cert.empty() || admitted.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const Peer own, Identify(SSL_CTX_get0_certificate(native_)));
   if (std::ranges::find(admitted, own.name) != admitted.end()) return absl::OkStatus();
-  return InvalidArgument("its name \"{}\" is not in member-cn or, without that, in cert-allowed-cn",
-                         own.name);
+  return InvalidArgument(
+      "its name \"{}\" is not in member-cn (or cert-allowed-cn, if there is no member-cn)",
+      own.name);
 }
 
 void Context::CopyTo(SSL_CTX* other) const {

@@ -49,6 +49,8 @@ class Context {
   const Pem& pem() const { return pem_; }
   // REQUIRES: it has a certificate, as a server's does.
   const CertificateValidity& validity() const { return validity_; }
+  // The Peer::name that its certificate gives it; empty without one.
+  const std::string& name() const { return name_; }
 
   // Reasons for which a peer with the same authorities would refuse its certificate.
   absl::Status CheckUsage() const;  // Also refuses several common names.  OK without a CA.
@@ -67,6 +69,7 @@ class Context {
   const Side side_;
   Pem pem_;
   CertificateValidity validity_;
+  std::string name_;
 };
 
 }  // namespace tikv::tls
