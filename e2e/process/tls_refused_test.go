@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,24 +83,38 @@ func TestTLSRecoveryFromAWrongName(t *testing.T) {
 	cert, key, err := good.SignFor(pkix.Name{CommonName: "stranger"}, "127.0.0.1")
 	succeed(t, err)
 	c := startWith(t, cluster.Options{PDs: 3, Stores: 1, TLS: good, PDConfig: "[security]\nmember-cn = ['tikv']\n"})
-	startWrongThenReplace := func(server *cluster.Process, log string) {
-		dir := t.TempDir()
-		swapSecret(t, dir, &cluster.TLS{Cert: cert, Key: key}, good)
+	caller := tlsCaller{good.CA, good.Cert, good.Key}
+	restartAsStranger := func(t *testing.T, server *cluster.Process, dir string, hasCalled func() bool) {
 		server.Kill()
-		succeed(t, server.EditConfig(good.Cert, dir+"/tls.crt"))
-		succeed(t, server.EditConfig(good.Key, dir+"/tls.key"))
+		swapSecret(t, dir, &cluster.TLS{Cert: cert, Key: key}, good)
 		succeed(t, server.Start())
-		await(t, server.Name+" to be refused", func() bool { return strings.Contains(server.Read(log), "is not in security.member-cn") })
+		await(t, server.Name+" to call a peer", hasCalled)
 		swapSecret(t, dir, good, good)
 	}
-	caller := tlsCaller{good.CA, good.Cert, good.Key}
+	storeDir, pdDir := t.TempDir(), t.TempDir()
 
-	startWrongThenReplace(c.Stores[0], "tikv.log")
-	mustServe(t, caller.rawClient(t, c), "name")
-
-	startWrongThenReplace(c.PDs[0], "pd.log")
-	c.PDs[1].Kill()
-	mustServe(t, caller.rawClient(t, c), "name")
+	t.Run("store", func(t *testing.T) {
+		store := c.Stores[0]
+		succeed(t, store.EditConfig(good.Cert, storeDir+"/tls.crt"))
+		succeed(t, store.EditConfig(good.Key, storeDir+"/tls.key"))
+		restartAsStranger(t, store, storeDir, func() bool { return strings.Contains(store.Read("tikv.log"), "is not in security.member-cn") })
+		mustServe(t, caller.rawClient(t, c), "name")
+	})
+	t.Run("PD", func(t *testing.T) {
+		var leader struct{ Name string }
+		succeed(t, c.Admin("GET", "/pd/api/v1/leader", "", &leader))
+		followers := slices.DeleteFunc(slices.Clone(c.PDs), func(p *cluster.Process) bool { return p.Name == leader.Name })
+		member := followers[0]
+		member.DropFlags("--cert=")
+		member.DropFlags("--key=")
+		member.AddFlags("--cert="+pdDir+"/tls.crt", "--key="+pdDir+"/tls.key")
+		restartAsStranger(t, member, pdDir, func() bool { // It answers the leader that it hears from.
+			page, err := c.Fetch(member.Addrs[0], "/metrics")
+			return err == nil && strings.Contains(page, "\netcd_server_has_leader 1\n")
+		})
+		followers[1].Kill()
+		await(t, "PD to commit a write", func() bool { return c.Admin("POST", "/pd/api/v1/config", `{"max-snapshot-count": 7}`, nil) == nil })
+	})
 }
 
 func TestTLSConfigCheck(t *testing.T) {

@@ -203,7 +203,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 				return fmt.Errorf("%s is %q", p.Name, state)
 			}
 			// PD takes a store that was away for a moment for Up all the time.
-			if _, err := c.fetch(p.Addrs[1], "/ready"); err != nil && !c.Opts.Upstream {
+			if _, err := c.Fetch(p.Addrs[1], "/ready"); err != nil && !c.Opts.Upstream {
 				return fmt.Errorf("%s is not ready: %w", p.Name, err)
 			}
 		}
@@ -283,7 +283,7 @@ func (c *Cluster) get(path string, into any) (string, error) {
 		if !p.Running() || p.paused.Load() {
 			continue
 		}
-		body, err := c.fetch(p.listens[0], path)
+		body, err := c.Fetch(p.listens[0], path)
 		if err != nil {
 			last = err
 			continue
@@ -296,8 +296,8 @@ func (c *Cluster) get(path string, into any) (string, error) {
 	return "", last
 }
 
-// fetch asks one HTTP port; any answer but 200 is an error.
-func (c *Cluster) fetch(address, path string) (string, error) {
+// Fetch asks one HTTP port; any answer but 200 is an error.
+func (c *Cluster) Fetch(address, path string) (string, error) {
 	client := http.Client{Timeout: 5 * time.Second}
 	if c.Opts.TLS != nil {
 		client.Transport = c.Opts.TLS.Transport()

@@ -20,7 +20,7 @@ var ErrNoMetric = errors.New("no metric")
 
 // Metric reads one series of a store's /metrics, spelled as on that page.
 func (c *Cluster) Metric(p *Process, series string) (value float64, err error) {
-	page, err := c.fetch(p.Addrs[1], "/metrics")
+	page, err := c.Fetch(p.Addrs[1], "/metrics")
 	if err != nil {
 		return 0, err
 	}
