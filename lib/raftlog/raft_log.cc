@@ -45,12 +45,13 @@ absl::Status RaftLog::Impl::Append(LogBatch* batch, bool sync) {
   RETURN_IF_ERROR(failed());
   const uint32_t segment_before = active().sequence;
   const uint64_t bytes = batch->byte_size();
-  RETURN_IF_ERROR(RecycleRetired(/*all=*/batch->empty()));
-  if (!batch->empty()) RETURN_IF_ERROR(WriteRecord(batch));
+  const bool idle = batch->empty();
+  RETURN_IF_ERROR(RecycleRetired(/*all=*/idle));
+  if (!idle) RETURN_IF_ERROR(WriteRecord(batch));
   if (sync) RETURN_IF_ERROR(SyncActive());
   if (active().sequence != segment_before) {
     EarnRewriteCredit(1);
-  } else if (emptying_ == 0) {
+  } else if (emptying_ == 0 && !idle) {
     return absl::OkStatus();
   }
   const MonotonicTime begin = Now();

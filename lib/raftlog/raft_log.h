@@ -157,7 +157,8 @@ class RaftLog {
   ~RaftLog();
 
   // Writes the batch and clears it.  With `sync`, it and everything before it is durable on
-  // return.  CHECKs that entries are contiguous with the group's log.
+  // return.  CHECKs that entries are contiguous with the group's log.  Dead segments begin to go
+  // when a new one is started, or with an empty batch.
   absl::Status Append(LogBatch* batch, bool sync);
   absl::Status Sync();
 

@@ -290,6 +290,17 @@ TEST_F(RaftLogTest, ManyDeadSegmentsGoOverSeveralAppends) {
   EXPECT_LE(log_->Stats().segments, 3u);
 }
 
+TEST_F(RaftLogTest, EmptyAppendsDropDeadSegments) {
+  batch_.Put(2, "peer", "seven");
+  for (uint64_t i = 1; log_->Stats().segments < 10; i += 10) AppendEntries(1, i, i + 9, 1, 100);
+  batch_.RemoveGroup(1);
+  for (int i = 0; i < 10; ++i) Write();
+  EXPECT_LE(log_->Stats().segments, 2u);
+  Reopen();
+  EXPECT_EQ(log_->Get(2, "peer"), "seven");
+  EXPECT_EQ(log_->LastIndex(1), 0u);
+}
+
 TEST_F(RaftLogTest, IdleGroupsMoveOutOfTheWay) {
   AppendEntries(1, 1, 3, 1);  // Never touched again.
   batch_.SetHardState(1, {1, 1, 3});

@@ -38,7 +38,7 @@ void LogGc::Tick(MonotonicTime now) {
     if (replica->peer->IsLeader()) MaybePropose(replica);
   });
   if (!syncing_) EnforceSizeLimit();
-  FreeRetiredSegments();
+  FreeSegments();
   if (!syncing_ && !wanted_.empty()) {
     syncing_ = true;
     Task truncate = [this, covered = std::exchange(wanted_, {})] { Truncate(covered); };
@@ -47,14 +47,15 @@ void LogGc::Tick(MonotonicTime now) {
   context_.metrics->ObserveSince(now, &context_.metrics->event_log_gc);
 }
 
-// A busy log reuses the segments that the engine has released.  An empty append deletes them.
-void LogGc::FreeRetiredSegments() {
+// A busy log reuses the segments that the engine has released, and drops dead ones as it starts new
+// ones.  On a full disk no writes come that would do either.  An empty append does both.
+void LogGc::FreeSegments() {
   constexpr uint64_t kTrickleBytes = 64 << 10;
   const raftlog::LogStats stats = context_.log().Stats();
   const uint64_t written =
       stats.written_bytes - std::exchange(last_written_bytes_, stats.written_bytes);
-  if (stats.retired_bytes > 0 &&
-      (written < kTrickleBytes || context_.disks.own() != DiskUsage::kNormal))
+  const bool full = context_.disks.own() != DiskUsage::kNormal;
+  if (full || (stats.retired_bytes > 0 && written < kTrickleBytes))
     context_.log_writer->Append({}, /*sync=*/true, nullptr, nullptr);
 }
 

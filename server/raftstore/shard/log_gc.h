@@ -33,7 +33,7 @@ class LogGc {
   uint64_t HeldBytes(Replica* replica, uint64_t replicated) const;
   void Want(const Peer& peer, uint64_t index, uint64_t term);
   void EnforceSizeLimit();
-  void FreeRetiredSegments();
+  void FreeSegments();
   uint64_t ReplicatedIndex(const Peer& peer) const;
   // Spares those of a region's last `kept_bytes` that a member may lack.
   void CutOlderThan(uint64_t log_bytes, uint64_t kept_bytes);
@@ -46,7 +46,7 @@ class LogGc {
   std::map<RegionId, Truncation> wanted_;  // For the next sync.
   bool syncing_ = false;
   uint64_t last_log_bytes_ = 0;      // At the previous EnforceSizeLimit.
-  uint64_t last_written_bytes_ = 0;  // At the previous FreeRetiredSegments.
+  uint64_t last_written_bytes_ = 0;  // At the previous FreeSegments.
 };
 
 }  // namespace tikv::server

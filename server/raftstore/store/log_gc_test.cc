@@ -77,5 +77,16 @@ TEST(LogGc, TheLogOfAStoreHasASize) {
   EXPECT_EQ(c.Put("after", "v"), "");
 }
 
+TEST(LogGc, AFullDiskGetsTheSpaceBackWithoutFurtherWrites) {
+  TestCluster c(1, 1);
+  c.config.max_log_bytes = 16 << 20;
+  for (int i = 0; i < 40; ++i)
+    ASSERT_EQ(c.Put("k" + std::to_string(i), std::string(300'000, 'v')), "");
+  ASSERT_GE(c.at(1).log().Stats().disk_bytes, 12u << 20);
+  c.at(1).store().SetDiskUsage(DiskUsage::kAlmostFull, /*room_to_reclaim=*/true);
+  c.Tick(300);
+  EXPECT_LE(c.at(1).log().Stats().disk_bytes, 5u << 20);
+}
+
 }  // namespace
 }  // namespace tikv::server
