@@ -98,7 +98,8 @@ func (f fullCluster) writeUntilRefused(put func(ctx context.Context, keys, value
 }
 
 // squeeze adds other programs' files until every store is in the state, also one that had a little more room.
-// A disk that the writes have filled beyond that stays as it is.
+// A disk that the writes have filled beyond that stays as it is. A store whose replicas PD has removed must get
+// them back first: filled up while it is empty, it would have nothing to free.
 func (f fullCluster) squeeze(state float64, left int64) {
 	await(f.t, "all disks to be full", func() bool {
 		all := true
@@ -107,7 +108,8 @@ func (f fullCluster) squeeze(state float64, left int64) {
 			f.NoError(err)
 			var space syscall.Statfs_t
 			f.NoError(syscall.Statfs(store.Dir(), &space))
-			if excess := int64(space.Bavail)*space.Bsize - left; now < state && excess > 0 {
+			excess := int64(space.Bavail)*space.Bsize - left
+			if now < state && excess > 0 && store.TableBytes() > smallReserve {
 				f.NoError(os.WriteFile(filepath.Join(store.Dir(), "filler"+rand.Text()), make([]byte, excess), 0o644))
 			}
 			all = all && now >= state
@@ -197,6 +199,36 @@ func TestFullClusterWithCompactionBacklog(t *testing.T) {
 	f.almostFull()
 	f.NoError(client.BatchDelete(testContext(t), keys))
 	f.awaitRoom()
+}
+
+// PD may empty a store that has filled up before the others. It then gets its data back from full stores.
+func TestFullClusterRefillsAStore(t *testing.T) {
+	f := startOnSmallDisks(t)
+	client, err := rawkv.NewClientWithOpts(t.Context(), strings.Split(f.c.PDAddrs(), ","))
+	f.NoError(err)
+	defer client.Close()
+	keys := f.writeUntilRefused(func(ctx context.Context, keys, values [][]byte) error { return client.BatchPut(ctx, keys, values) })
+	f.almostFull()
+
+	store := f.c.Stores[0]
+	id, err := f.c.StoreID(store)
+	f.NoError(err)
+	f.NoError(f.c.Admin("POST", "/pd/api/v1/checker/rule", `{"delay": 600}`, nil))
+	await(t, "an empty store", func() bool {
+		regions, err := f.c.Regions()
+		f.NoError(err)
+		for _, region := range regions {
+			// PD refuses while the region has an operator, and once the replica is gone.
+			_ = f.c.Admin("POST", "/pd/api/v1/operators", fmt.Sprintf(`{"name":"remove-peer","region_id":%d,"store_id":%d}`, region.ID, id), nil)
+		}
+		return store.TableBytes() < smallDisk/20 && metricIs(f.c, store, `tikv_store_disk_state{disk="data"}`, 0)
+	})
+	f.NoError(f.c.Admin("POST", "/pd/api/v1/checker/rule", `{"delay": 0}`, nil))
+
+	f.almostFull()
+	f.NoError(client.BatchDelete(testContext(t), keys))
+	f.awaitRoom()
+	f.NoError(f.c.WaitReplicated(testContext(t), f.c.Stores))
 }
 
 func TestFullClusterOfTransactions(t *testing.T) {
