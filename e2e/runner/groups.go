@@ -292,6 +292,15 @@ var processGroups = []Group{{
 // withRust starts a command with Cargo on its PATH.
 const withRust = `eval "$("$ROOT/e2e/setup/toolchains" rust)" && `
 
+// libraryPreset is the preset from which the C library and the C++ driver are installed.  The optimized one cannot
+// install its own, so its packages take those of `make client`.
+func libraryPreset() string {
+	if preset := (Group{}).preset(); preset != "optimized" {
+		return preset
+	}
+	return "client"
+}
+
 var clientPackages = words("curl default-jdk-headless maven python3 python3-pip python3-venv")
 
 func tenantClients(name, run string) Suite {
@@ -306,10 +315,11 @@ var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
 	Debian:  clientPackages,
 	Targets: serversAnd("rpc-test-server libtikv"),
-	Prepare: []string{withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
+	Prepare: []string{"cmake/build " + libraryPreset() + " libtikv",
+		withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
-		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
-		{Name: "examples", Packages: "interop", Run: "TestExamples", Exec: withRust, Args: bin + `-build="$OUT"`, Load: Core},
+		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$ROOT"/build/` + libraryPreset(), Load: Core},
+		{Name: "examples", Packages: "interop", Run: "TestExamples", Exec: withRust, Args: bin + `-build="$ROOT"/build/` + libraryPreset(), Load: Core},
 		{Name: "clients_txn", Packages: "interop", Run: "TestTransactions", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_raw", Packages: "interop", Run: "TestRaw", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_v2", Packages: "interop", Run: "TestAPIV2", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
