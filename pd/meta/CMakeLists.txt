@@ -16,4 +16,4 @@ tikv_test(NAME pd_meta_test PCH proto SLOW "*TellsWhenWhatWasCompactedIsGone"
           replica/peer_transport_test.cc replica/pending_proposals_test.cc replica/pending_reads_test.cc
           replica/raft_driver_test.cc replica/replica_files_test.cc replica/replica_peers_test.cc
           store/client_requests_test.cc store/fair_queue_test.cc store/replicated_store_test.cc
-  DEPS pd_meta lib_engine_mem lib_env_posix lib_rpc_sim lib_sim)
+  DEPS pd_meta lib_engine_mem lib_engine_rocks lib_env_posix lib_rpc_sim lib_sim)

@@ -52,19 +52,30 @@ absl::Status ForEach(const engine::Reader& reader, const std::string& prefix, Re
   return it->status();
 }
 
-// A key changed at `revision`, and nobody may read below it any more: what came before goes, and
-// the change itself when it was a delete.
-absl::Status DropVersions(const engine::Reader& reader, const std::string& key, int64_t revision,
-                          engine::WriteBatch* batch) {
+// A key changed at `revision`, and nobody may read below it any more: the version before goes, and
+// the change itself when it was a delete.  Changes are compacted in order, so all older versions
+// are gone already.  Stepping over their tombstones for each change would take quadratic time.
+absl::Status DropReplacedVersion(const engine::Reader& reader, const std::string& key,
+                                 int64_t revision, engine::WriteBatch* batch) {
   auto it = reader.NewIterator(
       Cf::kDefault,
       {.lower = DataKey(key, revision), .upper = DataKey(key, 0), .fill_cache = false});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    std::optional<DataKeyParts> parts = ParseDataKey(it->key());
-    std::optional<Record> record = DecodeRecord(it->value(), true);
-    if (!parts || !record) return DataLoss("cannot parse the metadata store's data");
-    if (parts->revision < revision || record->deleted()) batch->Delete(Cf::kDefault, it->key());
+  it->SeekToFirst();
+  if (!it->Valid()) return it->status();  // A deletion at the previous target, which is gone.
+  const std::optional<DataKeyParts> parts = ParseDataKey(it->key());
+  const std::optional<Record> record = DecodeRecord(it->value(), /*keys_only=*/true);
+  if (!parts || !record) return DataLoss("cannot parse the metadata store's data");
+  if (parts->revision == revision) {
+    if (record->deleted()) batch->Delete(Cf::kDefault, it->key());
+    // A new key replaces nothing, unless 0.1.0 deleted and put it in one revision.  Then the
+    // version before is the very next entry.
+    if (record->version != 1) {
+      it->Next();
+    } else if (!it->TryNext()) {
+      return absl::OkStatus();
+    }
   }
+  if (it->Valid()) batch->Delete(Cf::kDefault, it->key());
   return it->status();
 }
 
@@ -401,7 +412,7 @@ absl::StatusOr<bool> StateMachine::CompactSome(size_t max_entries) {
       reached = std::max(compacted_to_, *revision - 1);  // The mark stands for whole revisions.
       break;
     }
-    RETURN_IF_ERROR(DropVersions(*engine_, std::string(it->value()), *revision, &batch));
+    RETURN_IF_ERROR(DropReplacedVersion(*engine_, std::string(it->value()), *revision, &batch));
     if (*revision < target) batch.Delete(Cf::kDefault, it->key());
   }
   RETURN_IF_ERROR(it->status());

@@ -2,10 +2,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <filesystem>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/mem/mem_engine.h"
+#include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/random.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/mvcc/checks.h"
@@ -58,12 +62,12 @@ class StateMachineTest : public testing::Test {
     return std::get<etcdserverpb::DeleteRangeResponse>(*applied.response).deleted();
   }
 
-  absl::Status Compact(int64_t revision) {
+  absl::Status Compact(int64_t revision, size_t entries_at_once = 2) {
     etcdserverpb::CompactionRequest request;
     request.set_revision(revision);
     auto status = Apply(CommandType::kCompaction, request).response.status();
     for (absl::StatusOr<bool> more = true; *more;) {
-      more = machine_->CompactSome(2);
+      more = machine_->CompactSome(entries_at_once);
       CHECK_OK(more);
     }
     return status;
@@ -98,6 +102,14 @@ class StateMachineTest : public testing::Test {
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(id);
     return Apply(CommandType::kLeaseRevoke, request);
+  }
+
+  // Of all keys, deletions included.
+  size_t StoredVersions() const {
+    size_t versions = 0;
+    const auto it = engine_->NewIterator(engine::Cf::kDefault, {.lower = "d", .upper = "e"});
+    for (it->SeekToFirst(); it->Valid(); it->Next()) ++versions;
+    return versions;
   }
 
   std::unique_ptr<engine::KvEngine> engine_;
@@ -324,10 +336,7 @@ TEST_F(AgainstNaive, CompactionRemovesOnlyWhatNobodyMayRead) {
   old.set_revision(compacted - 1);
   EXPECT_EQ(Range(old).status(), ErrCompacted());
   ASSERT_EQ(Compact(naive_.revision()), absl::OkStatus());
-  size_t records = 0;
-  auto it = engine_->NewIterator(engine::Cf::kDefault, {.lower = "d", .upper = "e"});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) ++records;
-  EXPECT_EQ(records, naive_.at(naive_.revision()).size()) << "one record per living key is left";
+  EXPECT_EQ(StoredVersions(), naive_.at(naive_.revision()).size()) << "one for each living key";
 }
 
 TEST_F(StateMachineTest, RangeOptions) {
@@ -391,9 +400,94 @@ TEST_F(StateMachineTest, OneLargeRevisionIsCompactedInSteps) {
     if (steps == 3) Reopen();
   }
   EXPECT_GE(steps, 10);
-  const auto it = engine_->NewIterator(engine::Cf::kDefault, {.lower = "d", .upper = "e"});
-  it->SeekToFirst();
-  EXPECT_FALSE(it->Valid());
+  EXPECT_EQ(StoredVersions(), 0u);
+}
+
+// Unlike its double, RocksDB keeps tombstones, and iterators have to step over them.
+class CompactionOnRocksDb : public StateMachineTest {
+ protected:
+  static constexpr int kChanges = 4'000;
+
+  CompactionOnRocksDb() {
+    CHECK(mkdtemp(root_.data()) != nullptr);
+    engine::RocksOptions options;
+    options.dir = root_ + "/db";
+    auto opened = engine::OpenRocksEngine(options);
+    CHECK_OK(opened);
+    machine_.reset();
+    engine_ = *std::move(opened);
+    Reopen();
+  }
+  ~CompactionOnRocksDb() override {
+    machine_.reset();
+    engine_.reset();
+    std::filesystem::remove_all(root_);
+  }
+
+  // How many tombstones iterators have stepped over.
+  uint64_t Skips() const {
+    const std::vector<engine::EngineStat> stats = engine_->Stats();
+    return std::map(stats.begin(), stats.end()).at("rocksdb.number.iter.skip");
+  }
+
+  uint64_t CompactAndCountSkips(size_t entries_at_once) {
+    const uint64_t before = Skips();
+    CHECK_OK(Compact(machine_->revision(), entries_at_once));
+    return Skips() - before;
+  }
+
+  std::string root_ = testing::TempDir() + "meta-XXXXXX";
+};
+
+TEST_F(CompactionOnRocksDb, AKeyWithManyVersionsTakesLinearWork) {
+  for (const size_t entries_at_once : {1'000, 1, 7}) {
+    for (int i = 0; i < kChanges; ++i) Put("hot", std::to_string(i));
+    EXPECT_LT(CompactAndCountSkips(entries_at_once), 10u * kChanges);
+    EXPECT_EQ(StoredVersions(), 1u);
+    EXPECT_EQ(Get("hot"), std::to_string(kChanges - 1));
+  }
+}
+
+TEST_F(CompactionOnRocksDb, AKeyThatIsOftenDeletedTakesLinearWork) {
+  for (const size_t entries_at_once : {1'000, 1, 7}) {
+    for (int i = 0; i < kChanges; i += 2) {
+      Put("lock", "held");
+      Delete("lock");
+    }
+    EXPECT_LT(CompactAndCountSkips(entries_at_once), 200u * kChanges);
+    EXPECT_EQ(StoredVersions(), 0u);
+  }
+}
+
+TEST_F(CompactionOnRocksDb, AScanSeeksPastTheCompactedVersionsOfAKey) {
+  for (int i = 0; i < kChanges; ++i) Put("a", "v");
+  Put("b", "v");
+  ASSERT_EQ(Compact(machine_->revision(), 1'000), absl::OkStatus());
+  RangeRequest request;
+  request.set_key("a");
+  request.set_range_end("c");
+  const uint64_t before = Skips();
+  EXPECT_EQ(Range(request)->count(), 2);
+  EXPECT_LT(Skips() - before, 200u);
+}
+
+// CheckTxn refuses these, but 0.1.0 did not check PD's own transactions.
+TEST_F(CompactionOnRocksDb, AKeyThatChangedTwiceInOneRevisionLeavesNothingBehind) {
+  TxnRequest recreate;
+  recreate.add_success()->mutable_request_delete_range()->set_key("a");
+  recreate.add_success()->mutable_request_put()->set_key("a");
+  TxnRequest put_and_delete = recreate;
+  put_and_delete.mutable_success()->SwapElements(0, 1);
+  for (const size_t entries_at_once : {1'000, 1}) {
+    for (int i = 0; i < 200; ++i) Put("a", "old");
+    ASSERT_TRUE(Apply(CommandType::kTxn, recreate).response.ok());
+    ASSERT_EQ(Compact(machine_->revision(), entries_at_once), absl::OkStatus());
+    EXPECT_EQ(StoredVersions(), 1u);
+    EXPECT_EQ(Get("a"), "");
+    ASSERT_TRUE(Apply(CommandType::kTxn, put_and_delete).response.ok());
+    ASSERT_EQ(Compact(machine_->revision(), entries_at_once), absl::OkStatus());
+    EXPECT_EQ(StoredVersions(), 0u);
+  }
 }
 
 TEST_F(StateMachineTest, AReplyIsBoundedButACountIsNot) {

@@ -41,7 +41,7 @@ engine::IteratorOptions Bounds(const KeySelector& range) {
 void SkipVersions(engine::Iterator* it, const std::string& prefix) {
   for (int i = 0; i < kStepsBeforeSeek && it->Valid(); ++i) {
     if (WithoutRevision(it->key()) != prefix) return;
-    it->Next();
+    if (!it->TryNext()) return it->Seek(PastVersions(prefix));  // Tombstones of compacted ones.
   }
   if (it->Valid() && WithoutRevision(it->key()) == prefix) it->Seek(PastVersions(prefix));
 }
