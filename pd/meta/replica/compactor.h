@@ -14,22 +14,25 @@ namespace tikv::pd::meta {
 // the compacted history bit by bit.  Not thread-safe; the arguments must outlive it.
 class Compactor {
  public:
-  Compactor(const ReplicaOptions* options, StateMachine* machine)
-      : options_(*options), machine_(machine) {}
+  Compactor(const ReplicaOptions* options, Clock* clock, StateMachine* machine)
+      : options_(*options), clock_(clock), machine_(machine) {}
 
-  // The revision that the leader of `term` should compact to now; 0: none.
-  int64_t Target(uint64_t term, MonotonicTime now);
+  // The revision that a leader should compact to now; 0: none.  Followers call it too, so that the
+  // retention does not start over with each leader.
+  int64_t Target(MonotonicTime now);
 
   void OnCompactionApplied() { pending_ = true; }
   // `done` runs once RemoveSome has removed all that is compacted by now.
   void Await(Callback<absl::Status> done);
   bool pending() const { return pending_; }  // RemoveSome has work.
-  absl::Status RemoveSome();                 // An error means that the disk has failed.
+  // Stops after a few milliseconds, so that requests get the strand even if the disk is cold or the
+  // CPU throttled.  An error means that the disk has failed.
+  absl::Status RemoveSome();
 
  private:
   const ReplicaOptions& options_;
+  Clock* const clock_;
   StateMachine* const machine_;
-  uint64_t sampled_term_ = 0;
   std::deque<std::pair<MonotonicTime, int64_t>> samples_;  // Of the revision, oldest first.
   bool pending_ = false;
   std::vector<Callback<absl::Status>> awaiting_;  // Empty unless `pending_`.

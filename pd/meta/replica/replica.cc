@@ -83,13 +83,33 @@ absl::Status Replica::Tick() {
   if (housekeeping) {
     raft_.SendAlive();
     RETURN_IF_ERROR(raft_.TruncateLog());
+    ProposeCompactionIfDue();
   }
-  if (housekeeping || compactor_.pending()) RETURN_IF_ERROR(compactor_.RemoveSome());
+  if (housekeeping || compactor_.pending()) RETURN_IF_ERROR(RemoveCompacted());
   if (view_.leading()) ProposeWhatIsDue(housekeeping);
   const MonotonicTime now = deps_.clock->Now();
   proposals_.Expire(now);
   calls_.Expire(now);
   reads_.Tick(now);
+  return absl::OkStatus();
+}
+
+void Replica::ProposeCompactionIfDue() {
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(compactor_.Target(deps_.clock->Now()));
+  if (view_.leading() && compaction.revision() != 0) {
+    ProposeOwn(CommandType::kCompaction, compaction);
+  }
+}
+
+absl::Status Replica::RemoveCompacted() {
+  RETURN_IF_ERROR(compactor_.RemoveSome());
+  if (!compactor_.pending() || std::exchange(removal_posted_, true)) return absl::OkStatus();
+  deps_.strand->PostAfter(std::chrono::milliseconds(2), [this] {
+    removal_posted_ = false;
+    if (stopped()) return;
+    if (const absl::Status status = RemoveCompacted(); !status.ok()) Fail(status);
+  });
   return absl::OkStatus();
 }
 
@@ -102,11 +122,7 @@ void Replica::ProposeWhatIsDue(bool housekeeping) {
     Propose(id, CallMethod::kMembership, EncodeMembership({id, MembershipOp::kPromote, *learner}),
             0, [](absl::StatusOr<Response>) {});
   }
-  if (!housekeeping) return;
-  etcdserverpb::CompactionRequest compaction;
-  compaction.set_revision(compactor_.Target(view_.leader_term, deps_.clock->Now()));
-  if (compaction.revision() != 0) ProposeOwn(CommandType::kCompaction, compaction);
-  if (!leader_.ExceedsQuota()) return;
+  if (!housekeeping || !leader_.ExceedsQuota()) return;
   etcdserverpb::AlarmRequest alarm;
   alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   alarm.set_memberid(member_id());

@@ -75,6 +75,8 @@ class Replica final : public TransportReceiver {
   // Nobody waits for it: the next tick repeats it if it has failed.
   void ProposeOwn(CommandType type, const google::protobuf::MessageLite& request);
   void ProposeWhatIsDue(bool housekeeping);
+  void ProposeCompactionIfDue();
+  absl::Status RemoveCompacted();  // One slice now, and the others after short pauses.
   void ServeCall(CallMethod method, const std::string& payload, LeaderCalls::Done done);
   void AskNextLeader(std::string payload, MonotonicTime deadline, LeaderCalls::Done done);
 
@@ -103,11 +105,12 @@ class Replica final : public TransportReceiver {
   LeaderCalls calls_;
   PendingProposals proposals_;
   PendingReads reads_;
-  Compactor compactor_{&options_, deps_.machine};
+  Compactor compactor_{&options_, deps_.clock, deps_.machine};
   bool failed_ = false;
   bool removed_ = false;
   bool driving_ = false;
   bool drive_posted_ = false;
+  bool removal_posted_ = false;
   size_t submitted_ = 0;  // Since the last Drive.
 };
 

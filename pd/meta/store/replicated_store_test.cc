@@ -93,6 +93,24 @@ TEST_F(ReplicatedStoreTest, TellsWhenWhatWasCompactedIsGone) {
   EXPECT_LT(left, 100);
 }
 
+class ShortRetentionTest : public MembersTest {
+ protected:
+  ShortRetentionTest() : MembersTest({.compaction_retention = seconds(10)}) {}
+};
+
+TEST_F(ShortRetentionTest, HistoryIsCompactedHoweverOftenTheLeaderChanges) {
+  Node* leader = nullptr;
+  for (int term = 0; term < 4; ++term) {
+    leader = Elect();
+    ASSERT_NE(leader, nullptr);
+    sim_.RunFor(seconds(4));
+    leader->store->Resign([](absl::Status status) { EXPECT_TRUE(status.ok()) << status; });
+    sim_.RunFor(seconds(1));
+    ASSERT_FALSE(leader->store->IsLeader());
+  }
+  EXPECT_GT(leader->storage->machine()->compact_revision(), 1);
+}
+
 TEST_F(ReplicatedStoreTest, OfManyChangesThoseAreRefusedThatWouldBeLate) {
   Node* leader = Elect();
   ASSERT_NE(leader, nullptr);
