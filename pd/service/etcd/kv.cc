@@ -84,6 +84,17 @@ void ServeTxn(EtcdContext* context, const TxnRequest& request, Reply<TxnResponse
 
 void ServeCompact(EtcdContext* context, const CompactionRequest& request,
                   Reply<CompactionResponse> reply) {
+  if (request.physical()) {
+    reply.done = [context, done = std::move(reply.done)](
+                     absl::StatusOr<CompactionResponse> response) mutable {
+      if (!response.ok()) return std::move(done)(std::move(response));
+      context->store->replica().AwaitCompaction(
+          [response = std::move(response), done = std::move(done)](absl::Status status) mutable {
+            if (!status.ok()) return std::move(done)(std::move(status));
+            std::move(done)(std::move(response));
+          });
+    };
+  }
   Submit<CompactionResponse>(context, CommandType::kCompaction, request, std::move(reply));
 }
 

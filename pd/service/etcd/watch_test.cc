@@ -1,11 +1,7 @@
 // How many watches all clients together may have.
 #include <gtest/gtest.h>
 
-#include "lib/http/router.h"
-#include "lib/rpc/sim/channels.h"
-#include "lib/rpc/sim/service.h"
-#include "pd/meta/testing/members.h"
-#include "pd/service/etcd/register.h"
+#include "pd/service/etcd/service_fixture.h"
 
 namespace tikv::pd::etcd {
 namespace {
@@ -13,22 +9,8 @@ namespace {
 using etcdserverpb::WatchRequest;
 using etcdserverpb::WatchResponse;
 
-class WatchTest : public meta::MembersTest {
+class WatchTest : public ServiceFixture {
  protected:
-  WatchTest() {
-    EtcdOptions options;
-    options.store = node_.store.get();
-    options.strand = node_.strand.get();
-    options.watch_strand = node_.watch_strand.get();
-    options.pool = pool_.get();
-    services_ = RegisterEtcdServices(options, &server_, &router_);
-    net_.Listen(&node_.machine, "pd:2379", &service_);
-  }
-  ~WatchTest() override {
-    client_.Kill();
-    node_.machine.Kill();
-  }
-
   // One client's stream.
   struct Stream {
     std::shared_ptr<rpc::ClientStream> out;
@@ -62,16 +44,6 @@ class WatchTest : public meta::MembersTest {
     request.mutable_create_request()->set_key(std::string(key_bytes, 'k'));
     return Ask(stream, request);
   }
-
-  meta::Node& node_ = *nodes_[1];
-  std::unique_ptr<TaskRunner> pool_ = node_.machine.NewPool("pool", 1);
-  sim::Network net_{&sim_, Random(1, "network")};
-  sim::Machine client_{&sim_, "client"};
-  http::Router router_;
-  rpc::Server server_{rpc::ServerOptions()};
-  std::shared_ptr<EtcdContext> services_;
-  rpc::SimService service_{rpc::SimProcess(&net_, &node_.machine), &server_};
-  rpc::SimChannelPool channels_{rpc::SimProcess(&net_, &client_)};
 };
 
 TEST_F(WatchTest, AllStreamsTogetherHaveABound) {
