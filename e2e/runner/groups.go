@@ -224,7 +224,7 @@ var processGroups = []Group{{
 		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3").sharded(),
 		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
 		process("kill", "TestPDKill", seed, "-rounds=8").sharded(),
-		process("settings", "TestPDSettings|TestPDRegion|TestPDDiagnostics"),
+		process("settings", "TestPDSettings|TestPDCompactedKeys|TestPDRegion|TestPDDiagnostics"),
 		pd("ha", "-test.parallel=3"),
 	},
 }, {

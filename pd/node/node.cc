@@ -52,6 +52,7 @@ constexpr milliseconds kDrainTimeout{1'000};
 constexpr size_t kMessageOverhead = 512 << 10;
 
 absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(encryption::KeyRing* keys,
+                                                             engine::RocksKvEngine** opened,
                                                              const std::string& dir) {
   engine::RocksOptions options;
   options.keys = keys;
@@ -63,7 +64,9 @@ absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(encryption::KeyRing
     cf.write_buffer_bytes = 16 << 20;
     cf.max_write_buffers = 3;
   }
-  return engine::OpenRocksEngine(options);
+  ASSIGN_OR_RETURN(auto rocks, engine::OpenRocksEngine(options));
+  *opened = rocks.get();
+  return rocks;
 }
 
 absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenRegionEngine(encryption::KeyRing* keys,
@@ -116,6 +119,7 @@ struct Node {
   absl::Status OpenStorage();
   absl::Status CreateMember();
   void TrimMemory();
+  void ReclaimSpaceAfter(Duration pause);
   void RegisterServices();
   absl::Status Listen();
   void HandOver();
@@ -136,6 +140,7 @@ struct Node {
   std::optional<encryption::EncryptedFiles> data_files;  // Encrypts received snapshots.
 
   std::unique_ptr<meta::Storage> storage;
+  engine::RocksKvEngine* meta_engine = nullptr;  // Lives as long as `storage`, then as `member`.
   std::unique_ptr<ThreadPool> pool;
   std::unique_ptr<ThreadPool> diagnostics_pool;  // Its own: a log search can take long.
   std::optional<diagnostics::DiagnosticsService> diagnostics_service;
@@ -248,9 +253,10 @@ absl::Status Node::OpenStorage() {
   // Only a member with an identity keeps regions.  It must not found another cluster beside them.
   const bool has_regions = fs.Exists(JoinPath(config.data_dir, "region-meta/CURRENT"));
   const bool must_exist = !command.expected.empty() || (has_regions && config.join.empty());
-  ASSIGN_OR_RETURN(storage, meta::Storage::Open(&*data_files, config.data_dir,
-                                                std::bind_front(OpenEngine, keys.get()), seed,
-                                                {.must_exist = must_exist, .keys = keys.get()}));
+  ASSIGN_OR_RETURN(storage,
+                   meta::Storage::Open(&*data_files, config.data_dir,
+                                       std::bind_front(OpenEngine, keys.get(), &meta_engine), seed,
+                                       {.must_exist = must_exist, .keys = keys.get()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), Tls());
@@ -283,6 +289,21 @@ void Node::TrimMemory() {
         member->cluster().regions().Lookup([](const RegionTable& table) { return table.size(); });
     if (regions <= kMaxRegions && mallinfo2().fordblks > kWorthIt) malloc_trim(0);
     TrimMemory();
+  });
+}
+
+// Compacted history leaves tombstones.  Reads would step over them, and the quota would count what
+// they cover, until RocksDB happened to rewrite their files.
+void Node::ReclaimSpaceAfter(Duration pause) {
+  file_strand->PostAfter(pause, [this] {
+    pool->Post([this] {
+      const auto step = meta_engine->ReclaimSpace(static_cast<uint64_t>(clock.Wall().seconds()));
+      // Unavailable: Stop has ended the compaction.
+      if (!step.ok() && !absl::IsUnavailable(step.status())) {
+        LOG_WARN(log, "deleted data could not be compacted", {"error", step.status()});
+      }
+      ReclaimSpaceAfter(milliseconds(step.ok() && step->more ? 200 : 5'000));
+    });
   });
 }
 
@@ -331,6 +352,7 @@ absl::Status Node::CreateMember() {
   leadership_log = std::make_unique<LeadershipLog>(log);
   member->store().AddLeaderListener(leadership_log.get());
   TrimMemory();
+  ReclaimSpaceAfter(std::chrono::seconds(5));
   return absl::OkStatus();
 }
 
@@ -449,7 +471,10 @@ void Node::Stop() {
   if (client_server != nullptr) client_server->Drain(kDrainTimeout);
   if (probe_server) probe_server->Stop();
   if (http_server != nullptr) http_server->Stop();
-  if (member != nullptr) member->Stop();
+  if (member != nullptr) {
+    meta_engine->EndManualCompactions();
+    member->Stop();
+  }
   if (peer_server != nullptr) peer_server->Stop();
   for (ThreadExecutor* strand : {core_strand.get(), tso_strand.get(), meta_strand.get(),
                                  watch_strand.get(), file_strand.get()}) {
