@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "pd/service/etcd/service_fixture.h"
+#include "pd/service/etcd/testing/service_fixture.h"
 
 namespace tikv::pd::etcd {
 namespace {

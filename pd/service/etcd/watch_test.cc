@@ -1,7 +1,7 @@
 // How many watches all clients together may have.
 #include <gtest/gtest.h>
 
-#include "pd/service/etcd/service_fixture.h"
+#include "pd/service/etcd/testing/service_fixture.h"
 
 namespace tikv::pd::etcd {
 namespace {

@@ -1,4 +1,4 @@
-// A test fixture: three simulated members, of which the first serves the etcd API at "pd:2379".
+// The fixture for tests of the etcd API.
 #pragma once
 
 #include "lib/http/router.h"
@@ -9,6 +9,7 @@
 
 namespace tikv::pd::etcd {
 
+// Three simulated members, of which the first serves at "pd:2379".
 class ServiceFixture : public meta::MembersTest {
  protected:
   ServiceFixture() {
