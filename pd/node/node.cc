@@ -39,6 +39,7 @@
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
+#include "pd/node/tombstone_reclaimer.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -119,7 +120,7 @@ struct Node {
   absl::Status OpenStorage();
   absl::Status CreateMember();
   void TrimMemory();
-  void ReclaimSpaceAfter(Duration pause);
+  void ReclaimTombstonesAfter(Duration pause);
   void RegisterServices();
   absl::Status Listen();
   void HandOver();
@@ -141,6 +142,7 @@ struct Node {
 
   std::unique_ptr<meta::Storage> storage;
   engine::RocksKvEngine* meta_engine = nullptr;  // Lives as long as `storage`, then as `member`.
+  std::optional<TombstoneReclaimer> reclaimer;
   std::unique_ptr<ThreadPool> pool;
   std::unique_ptr<ThreadPool> diagnostics_pool;  // Its own: a log search can take long.
   std::optional<diagnostics::DiagnosticsService> diagnostics_service;
@@ -292,17 +294,17 @@ void Node::TrimMemory() {
   });
 }
 
-// Compacted history leaves tombstones.  Reads would step over them, and the quota would count what
-// they cover, until RocksDB happened to rewrite their files.
-void Node::ReclaimSpaceAfter(Duration pause) {
+void Node::ReclaimTombstonesAfter(Duration pause) {
   file_strand->PostAfter(pause, [this] {
     pool->Post([this] {
-      const auto step = meta_engine->ReclaimSpace(static_cast<uint64_t>(clock.Wall().seconds()));
+      const uint64_t free = fs.Space(config.data_dir).value_or(DiskSpace()).available;
+      const absl::StatusOr<bool> more =
+          reclaimer->Step(static_cast<uint64_t>(clock.Wall().seconds()), free);
       // Unavailable: Stop has ended the compaction.
-      if (!step.ok() && !absl::IsUnavailable(step.status())) {
-        LOG_WARN(log, "deleted data could not be compacted", {"error", step.status()});
+      if (!more.ok() && !absl::IsUnavailable(more.status())) {
+        LOG_WARN(log, "deleted data could not be compacted", {"error", more.status()});
       }
-      ReclaimSpaceAfter(milliseconds(step.ok() && step->more ? 200 : 5'000));
+      ReclaimTombstonesAfter(milliseconds(more.value_or(false) ? 200 : 5'000));
     });
   });
 }
@@ -352,7 +354,8 @@ absl::Status Node::CreateMember() {
   leadership_log = std::make_unique<LeadershipLog>(log);
   member->store().AddLeaderListener(leadership_log.get());
   TrimMemory();
-  ReclaimSpaceAfter(std::chrono::seconds(5));
+  reclaimer.emplace(meta_engine);
+  ReclaimTombstonesAfter(std::chrono::seconds(5));
   return absl::OkStatus();
 }
 

@@ -75,7 +75,8 @@ void Alarm(EtcdContext* context, const AlarmRequest& request, Reply<AlarmRespons
   std::move(reply)(std::move(response));
 }
 
-// Frees at once what compaction left, which the quota would count for some more minutes.
+// Frees what compaction left: without it the quota counts dead data until the engine happens to
+// compact the files that hold it.
 void Defragment(EtcdContext* context, const DefragmentRequest&, Reply<DefragmentResponse> reply) {
   // It occupies a thread of the pool, which reads need too.
   if (context->defragmenting.exchange(true)) {
