@@ -210,17 +210,24 @@ func TestFullClusterRefillsAStore(t *testing.T) {
 	keys := f.writeUntilRefused(func(ctx context.Context, keys, values [][]byte) error { return client.BatchPut(ctx, keys, values) })
 	f.almostFull()
 
-	store := f.c.Stores[0]
-	id, err := f.c.StoreID(store)
-	f.NoError(err)
 	f.NoError(f.c.Admin("POST", "/pd/api/v1/checker/rule", `{"delay": 600}`, nil))
+	chosen := 0
 	await(t, "an empty store", func() bool {
+		store := f.c.Stores[chosen]
+		id, err := f.c.StoreID(store)
+		f.NoError(err)
 		regions, err := f.c.Regions()
 		f.NoError(err)
-		for _, region := range regions {
-			// PD refuses while the region has an operator, and once the replica is gone.
-			_ = f.c.Admin("POST", "/pd/api/v1/operators", fmt.Sprintf(`{"name":"remove-peer","region_id":%d,"store_id":%d}`, region.ID, id), nil)
+		f.Len(regions, 1)
+		region := regions[0]
+		// Only a follower can be removed, since full stores take over no leaders.
+		if region.Leader.StoreID == id {
+			_ = f.c.Admin("DELETE", fmt.Sprint("/pd/api/v1/operators/", region.ID), "", nil) // There may be none.
+			chosen = (chosen + 1) % len(f.c.Stores)
+			return false
 		}
+		// PD refuses while the region has an operator, and once the replica is gone.
+		_ = f.c.Admin("POST", "/pd/api/v1/operators", fmt.Sprintf(`{"name":"remove-peer","region_id":%d,"store_id":%d}`, region.ID, id), nil)
 		return store.TableBytes() < smallDisk/20 && metricIs(f.c, store, `tikv_store_disk_state{disk="data"}`, 0)
 	})
 	f.NoError(f.c.Admin("POST", "/pd/api/v1/checker/rule", `{"delay": 0}`, nil))
