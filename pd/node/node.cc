@@ -1,6 +1,5 @@
 #include "pd/node/node.h"
 
-#include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -36,10 +35,11 @@
 #include "pd/cluster/cluster.h"
 #include "pd/dashboard/register.h"
 #include "pd/meta/store/replicated_store.h"
+#include "pd/node/engines.h"
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
-#include "pd/node/tombstone_reclaimer.h"
+#include "pd/node/upkeep.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -51,36 +51,6 @@ constexpr milliseconds kResignTimeout{2'000};
 constexpr milliseconds kDrainTimeout{1'000};
 // gRPC's own overhead on top of the largest request, as etcd allows it.
 constexpr size_t kMessageOverhead = 512 << 10;
-
-absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(encryption::KeyRing* keys,
-                                                             engine::RocksKvEngine** opened,
-                                                             const std::string& dir) {
-  engine::RocksOptions options;
-  options.keys = keys;
-  options.dir = dir;
-  options.block_cache_bytes = 64 << 20;
-  options.background_threads = 2;
-  options.max_wal_bytes = 64 << 20;
-  for (engine::RocksCfOptions& cf : options.cf) {
-    cf.write_buffer_bytes = 16 << 20;
-    cf.max_write_buffers = 3;
-  }
-  ASSIGN_OR_RETURN(auto rocks, engine::OpenRocksEngine(options));
-  *opened = rocks.get();
-  return rocks;
-}
-
-absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenRegionEngine(encryption::KeyRing* keys,
-                                                                   const std::string& dir) {
-  engine::RocksOptions options;
-  options.keys = keys;
-  options.dir = dir;
-  options.block_cache_bytes = 8 << 20;
-  options.background_threads = 1;
-  options.max_wal_bytes = 16 << 20;
-  for (engine::RocksCfOptions& cf : options.cf) cf.write_buffer_bytes = 4 << 20;
-  return engine::OpenRocksEngine(options);
-}
 
 // Logs who leads.
 class LeadershipLog : public meta::LeaderListener {
@@ -119,8 +89,6 @@ struct Node {
   absl::Status AwaitDisk();
   absl::Status OpenStorage();
   absl::Status CreateMember();
-  void TrimMemory();
-  void ReclaimTombstonesAfter(Duration pause);
   void RegisterServices();
   absl::Status Listen();
   void HandOver();
@@ -142,7 +110,7 @@ struct Node {
 
   std::unique_ptr<meta::Storage> storage;
   engine::RocksKvEngine* meta_engine = nullptr;  // Lives as long as `storage`, then as `member`.
-  std::optional<TombstoneReclaimer> reclaimer;
+  std::optional<Upkeep> upkeep;
   std::unique_ptr<ThreadPool> pool;
   std::unique_ptr<ThreadPool> diagnostics_pool;  // Its own: a log search can take long.
   std::optional<diagnostics::DiagnosticsService> diagnostics_service;
@@ -255,10 +223,10 @@ absl::Status Node::OpenStorage() {
   // Only a member with an identity keeps regions.  It must not found another cluster beside them.
   const bool has_regions = fs.Exists(JoinPath(config.data_dir, "region-meta/CURRENT"));
   const bool must_exist = !command.expected.empty() || (has_regions && config.join.empty());
-  ASSIGN_OR_RETURN(storage,
-                   meta::Storage::Open(&*data_files, config.data_dir,
-                                       std::bind_front(OpenEngine, keys.get(), &meta_engine), seed,
-                                       {.must_exist = must_exist, .keys = keys.get()}));
+  ASSIGN_OR_RETURN(
+      storage, meta::Storage::Open(&*data_files, config.data_dir,
+                                   std::bind_front(OpenMetaEngine, keys.get(), &meta_engine), seed,
+                                   {.must_exist = must_exist, .keys = keys.get()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), Tls());
@@ -271,42 +239,6 @@ absl::Status Node::OpenStorage() {
   };
   ASSIGN_OR_RETURN(meta::Identity identity, Await<absl::StatusOr<meta::Identity>>(find));
   return storage->Initialize(std::move(identity), /*bootstrap=*/config.join.empty());
-}
-
-// After one large message malloc would take all that are as large out of its heaps, and leave each
-// heap, one per thread, up to twice as much for good.
-void KeepHeapsSmall() {
-  mallopt(M_MMAP_THRESHOLD, 1 << 20);
-  mallopt(M_TRIM_THRESHOLD, 1 << 20);
-}
-
-// malloc keeps what a burst left free unless it lies at the end of its heap.  How much of that is
-// backed by memory it does not tell, so it is asked again and again.  Asking walks the heaps and
-// stops all allocation meanwhile, for tens of milliseconds once they hold many regions.
-void Node::TrimMemory() {
-  constexpr size_t kWorthIt = 4 << 20;
-  constexpr size_t kMaxRegions = 100'000;
-  file_strand->PostAfter(std::chrono::seconds(5), [this] {
-    const size_t regions =
-        member->cluster().regions().Lookup([](const RegionTable& table) { return table.size(); });
-    if (regions <= kMaxRegions && mallinfo2().fordblks > kWorthIt) malloc_trim(0);
-    TrimMemory();
-  });
-}
-
-void Node::ReclaimTombstonesAfter(Duration pause) {
-  file_strand->PostAfter(pause, [this] {
-    pool->Post([this] {
-      const uint64_t free = fs.Space(config.data_dir).value_or(DiskSpace()).available;
-      const absl::StatusOr<bool> more =
-          reclaimer->Step(static_cast<uint64_t>(clock.Wall().seconds()), free);
-      // Unavailable: Stop has ended the compaction.
-      if (!more.ok() && !absl::IsUnavailable(more.status())) {
-        LOG_WARN(log, "deleted data could not be compacted", {"error", more.status()});
-      }
-      ReclaimTombstonesAfter(milliseconds(more.value_or(false) ? 200 : 5'000));
-    });
-  });
 }
 
 absl::Status Node::CreateMember() {
@@ -353,9 +285,14 @@ absl::Status Node::CreateMember() {
                    Member::Create(std::move(options), std::move(ports), std::move(storage)));
   leadership_log = std::make_unique<LeadershipLog>(log);
   member->store().AddLeaderListener(leadership_log.get());
-  TrimMemory();
-  reclaimer.emplace(meta_engine);
-  ReclaimTombstonesAfter(std::chrono::seconds(5));
+  upkeep.emplace(Upkeep::Ports{.clock = &clock,
+                               .fs = &fs,
+                               .timers = file_strand.get(),
+                               .pool = pool.get(),
+                               .meta_engine = meta_engine,
+                               .cluster = &member->cluster(),
+                               .log = log},
+                 config.data_dir);
   return absl::OkStatus();
 }
 
