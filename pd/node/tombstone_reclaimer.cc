@@ -16,7 +16,11 @@ absl::StatusOr<bool> TombstoneReclaimer::Step(uint64_t now, uint64_t free_bytes)
                    engine_->Estimate(engine::Cf::kDefault, {}, {}));
   const uint64_t read = DeadEntriesRead();
   const bool worth_it = read - read_before_ >= kMinDeadEntries + size.bytes / kBytesPerDeadEntry;
-  if (!(in_pass_ || worth_it) || free_bytes < 2 * size.bytes) return false;
+  if (!in_pass_ && !worth_it) return false;
+  if (const uint64_t needed = 2 * size.bytes; free_bytes < needed) {
+    return ResourceExhausted("reads stay slow until the disk has {} bytes free; it has {}", needed,
+                             free_bytes);
+  }
   read_before_ = read;
   ASSIGN_OR_RETURN(const engine::ReclaimStep step, engine_->ReclaimSpace(now));
   in_pass_ = step.more;

@@ -19,6 +19,7 @@ class TombstoneReclaimer {
   explicit TombstoneReclaimer(engine::RocksKvEngine* engine) : engine_(engine) {}
 
   // Blocks while it compacts.  True: the pass has more steps.  `now` is in Unix seconds.
+  // ResourceExhausted: a step is due, but the disk lacks the room.
   absl::StatusOr<bool> Step(uint64_t now, uint64_t free_bytes);
 
  private:

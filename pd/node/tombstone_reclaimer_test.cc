@@ -49,9 +49,10 @@ TEST_F(TombstoneReclaimerTest, WaitsUntilReadsHaveSufferedEnough) {
   EXPECT_EQ(ScanOften(1), 0u);
 }
 
-TEST_F(TombstoneReclaimerTest, WaitsForRoomOnTheDisk) {
+TEST_F(TombstoneReclaimerTest, SaysThatItWaitsForRoomOnTheDisk) {
+  EXPECT_EQ(reclaimer_->Step(now_, /*free_bytes=*/1'000), absl::StatusOr<bool>(false));
   ScanOften(40);
-  RunPasses(/*free_bytes=*/1'000);
+  EXPECT_TRUE(absl::IsResourceExhausted(reclaimer_->Step(now_, /*free_bytes=*/1'000).status()));
   EXPECT_GT(ScanOften(1), kKeys / 2u);
   RunPasses(kAmpleSpace);
   EXPECT_EQ(ScanOften(1), 0u);

@@ -38,9 +38,11 @@ void Upkeep::ReclaimTombstonesAfter(Duration pause) {
       const absl::StatusOr<bool> more =
           reclaimer_.Step(static_cast<uint64_t>(ports_.clock->Wall().seconds()), free);
       // Unavailable: the member is stopping and has ended the compaction.
-      if (!more.ok() && !absl::IsUnavailable(more.status())) {
+      const absl::StatusCode code = more.status().code();
+      if (!more.ok() && code != absl::StatusCode::kUnavailable && code != last_result_) {
         LOG_WARN(ports_.log, "deleted data could not be compacted", {"error", more.status()});
       }
+      last_result_ = code;
       ReclaimTombstonesAfter(std::chrono::milliseconds(more.value_or(false) ? 200 : 5'000));
     });
   });

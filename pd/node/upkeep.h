@@ -38,6 +38,7 @@ class Upkeep {
   const Ports ports_;
   const std::string data_dir_;
   TombstoneReclaimer reclaimer_;
+  absl::StatusCode last_result_ = absl::StatusCode::kOk;  // A lasting failure is logged once.
 };
 
 }  // namespace tikv::pd

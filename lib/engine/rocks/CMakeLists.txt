@@ -12,4 +12,5 @@ tikv_test(NAME lib_engine_rocks_test SLOW "ReclaimerTest.Frees*Values*:Reclaimer
           reclaimer_test.cc rocks_engine_test.cc row_cache_test.cc snapshot_tickets_test.cc
           blob_files_test.cc entry_tree_test.cc compaction_fitter_test.cc
           compression_test.cc expiry_sweep_test.cc iterator_test.cc readahead_test.cc snapshot_test.cc
+          status_test.cc
   DEPS lib_engine_rocks lib_env_posix)

@@ -36,6 +36,9 @@ absl::StatusCode CodeOf(const rocksdb::Status& s) {
 
 absl::Status FromRocks(const rocksdb::Status& s, std::string_view what) {
   if (s.ok()) return absl::OkStatus();
+  if (s.IsCompactionTooLarge()) {
+    return ResourceExhausted("rocksdb {}: the disk has too little free space for the result", what);
+  }
   return absl::Status(CodeOf(s), fmt::format("rocksdb {}: {}", what, s.ToString()));
 }
 
