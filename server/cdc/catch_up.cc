@@ -88,6 +88,7 @@ void CatchUp::OnDescribed(const SubscriptionPtr& s, const absl::StatusOr<RegionD
 }
 
 void CatchUp::OnSafePoints(const SubscriptionPtr& s, const absl::Status& status) {
+  drain_();  // If the replica had changed, the snapshot may lack rows and old values.
   if (s->phase == Phase::kEnded) return;
   if (!status.ok()) return Fail(s, Busy(Message(status)));
   if (const uint64_t point = SafePointAbove(*deps_.safe_points, s->rows)) {
@@ -139,7 +140,7 @@ void CatchUp::OnScanned(const SubscriptionPtr& s, absl::StatusOr<ScanStep> step)
 
 void CatchUp::Finish(const SubscriptionPtr& s) {
   FeedStream* const stream = s->stream;
-  drain_();  // If the replica had changed, the snapshot may have lacked rows.
+  drain_();  // INITIALIZED must not pass a change of the replica, or an overflow.
   if (s->phase != Phase::kEnded) {
     Row initialized;
     initialized.set_type(cdcpb::Event::INITIALIZED);

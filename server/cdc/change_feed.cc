@@ -159,6 +159,11 @@ void ChangeFeed::OnTxnCommands(const SubscriptionPtr& s, const RegionEvent& even
     if (op->cf != engine::Cf::kWrite || op->kind != WriteOperation::kPut) continue;
     Row row;
     const absl::StatusOr<bool> is_row = reader->Read(s->rows, op->data_key, op->value, &row);
+    // An old value that was deleted with its replica looks like one that never existed.
+    if (const auto change = s->rows.old_values ? inbox_.ChangeAfter(event) : std::nullopt) {
+      PROBE("cdc: a replica changes before an old value is read");
+      return OnChange(s, *change);
+    }
     if (!is_row.ok()) return OnCongested(s);  // The catch-up will say why, if the error lasts.
     if (*is_row && !Send(s, std::move(row))) return;
   }

@@ -139,6 +139,7 @@ class ChangeFeedTest : public testing::Test, private RegionAdmin {
     if (region.value != 1) meta.set_start_key("\xFF");
     meta.set_end_key(region.value == 1 ? EncodeMemcomparable("x") : "");
     std::move(done)(details);
+    after_describing_();
   }
   void SplitRegion(const RequestHeader&, std::vector<std::string>, Callback<SplitResult>) override {
   }
@@ -151,6 +152,7 @@ class ChangeFeedTest : public testing::Test, private RegionAdmin {
   int format_ = kCurrentFormat;
   bool leads_ = true;
   bool drains_ = true;
+  std::function<void()> after_describing_ = [] {};
   PosixFileSystem files_;
   std::unique_ptr<engine::KvEngine> engine_ = engine::NewMemEngine(&files_);
   sim::Scheduler scheduler_;
@@ -334,6 +336,68 @@ TEST_F(ChangeFeedTest, OldValuesThatGcMayHaveTakenAreNeverResolved) {
   Apply(Commit("a", "1", 20));
   Close(30);
   EXPECT_THAT(consumer_.Take(), ElementsAre("init", "a=1@20", HasSubstr("GC safe point 25")));
+}
+
+class OldValuesTest : public ChangeFeedTest {
+ protected:
+  OldValuesTest() {
+    request_.set_extra_op(kvrpcpb::ReadOldValue);
+    Apply(Commit("a", "old", 5));
+  }
+  // A region's files are dropped before its other keys, so the older version may go first.
+  void LoseOlderVersion(ReplicaChange change) {
+    feed_.observer()->OnReplicaChanged(RegionId(1), change);
+    WriteCommand command;
+    command.Delete(Cf::kWrite, TxnKey("a").At(5));
+    WriteToEngine(command);
+  }
+
+  ChangeDataRequest request_ = Request(10);
+};
+
+// Seed 68127520.
+TEST_F(OldValuesTest, AreNotReadFromAReplicaThatIsBeingRemoved) {
+  for (const auto& [change, error] : {std::pair(ReplicaChange::kDataGone, "region_not_found"),
+                                      {ReplicaChange::kNewVersion, "epoch_not_match"}}) {
+    WriteToEngine(Commit("a", "old", 5));
+    request_.set_checkpoint_ts(20);
+    Subscribe(request_);
+    drains_ = false;
+    Apply(Commit("a", "new", 30));
+    LoseOlderVersion(change);
+    Close(40);
+    EXPECT_THAT(consumer_.Take(), ElementsAre("init", HasSubstr(error)));
+    WriteCommand undo;
+    undo.Delete(Cf::kWrite, TxnKey("a").At(30));
+    WriteToEngine(undo);
+  }
+}
+
+TEST_F(OldValuesTest, AreNotScannedFromAReplicaThatIsBeingRemoved) {
+  Apply(Commit("a", "new", 30));
+  after_describing_ = [this] { LoseOlderVersion(ReplicaChange::kDataGone); };
+  Subscribe(request_);
+  EXPECT_THAT(consumer_.Take(), ElementsAre(HasSubstr("region_not_found")));
+}
+
+TEST_F(OldValuesTest, AreNotReadFromADeletedRange) {
+  Subscribe(request_);
+  drains_ = false;
+  Apply(Commit("a", "new", 30));
+  WriteCommand deletion;
+  deletion.DeleteRange(Cf::kWrite, TxnKey("a").encoded, TxnKey("b").encoded);
+  WriteToEngine(deletion);
+  Close(40);
+  EXPECT_THAT(consumer_.Take(), ElementsAre("init", HasSubstr("congested")));
+}
+
+TEST_F(OldValuesTest, SurviveAChangeOfLeader) {
+  Subscribe(request_);
+  drains_ = false;
+  Apply(Commit("a", "new", 30));
+  feed_.observer()->OnReplicaChanged(RegionId(1), ReplicaChange::kFollows);
+  Close(40);
+  EXPECT_THAT(consumer_.Take(), ElementsAre("init", "a=new@30 was old", "R40"));
 }
 
 // tikv/tikv 8168 and etcd-io/etcd 16839: unsent rows filled the memory.

@@ -25,6 +25,14 @@ std::vector<RegionEvent> Inbox::Take() {
   return std::exchange(events_, {});
 }
 
+std::optional<ReplicaChange> Inbox::ChangeAfter(const RegionEvent& event) {
+  const MutexLock lock(&mutex_);
+  const auto found = watched_.find(event.region.value);
+  if (found == watched_.end()) return ReplicaChange::kDataGone;
+  const Watched& watched = found->second;
+  return watched.changed_at > event.sequence ? std::optional(watched.change) : std::nullopt;
+}
+
 void Inbox::AfterApply(const CommittedCommands& commands) {
   // Either this sees the Watch, or the snapshot after it sees the commands.
   std::atomic_thread_fence(std::memory_order_seq_cst);
@@ -40,16 +48,21 @@ void Inbox::OnReplicaChanged(RegionId region, ReplicaChange change) {
 void Inbox::Add(RegionEvent event, std::string_view commands) {
   {
     const MutexLock lock(&mutex_);
-    const auto watched = watched_.find(event.region.value);
-    if (watched == watched_.end()) return;
+    const auto found = watched_.find(event.region.value);
+    if (found == watched_.end()) return;
+    Watched& watched = found->second;
+    event.sequence = next_sequence_++;
     if (!event.change) {
-      Usage& usage = watched->second;
+      Usage& usage = watched.usage;
       if (usage.take != next_take_) usage = {.take = next_take_};
       if (usage.overflowed) return;
       usage.bytes += sizeof event + commands.size();
       const bool has_room = bytes_ <= limit_ || usage.bytes <= limit_ / watched_.size();
       event.overflowed = usage.overflowed = !has_room || BUGGIFY("cdc: the inbox overflows");
       if (!event.overflowed) event.commands = commands;
+    } else if (event.change != ReplicaChange::kFollows) {
+      watched.change = *event.change;
+      watched.changed_at = event.sequence;
     }
     bytes_ += sizeof event + event.commands.size();
     events_.push_back(std::move(event));

@@ -17,6 +17,7 @@ namespace tikv::server::cdc {
 // One of three things.
 struct RegionEvent {
   RegionId region;
+  uint64_t sequence = 0;  // Rises with each event of the inbox.
   std::optional<ReplicaChange> change;
   bool overflowed = false;  // Commands are missing from here on.
   CommandKind kind = CommandKind::kUnknown;
@@ -37,6 +38,9 @@ class Inbox final : public RegionObserver {
   void Unwatch(RegionId region);
   // A region's commands are in the order of its log.
   std::vector<RegionEvent> Take();
+  // A change of the replica after `event` that lets the store delete data of its range.  If there
+  // is none, the reads before this call have missed nothing.  kDataGone if it is not watched.
+  std::optional<ReplicaChange> ChangeAfter(const RegionEvent& event);
 
   void AfterApply(const CommittedCommands& commands) override;
   void OnReplicaChanged(RegionId region, ReplicaChange change) override;
@@ -48,6 +52,12 @@ class Inbox final : public RegionObserver {
     size_t bytes = 0;
     bool overflowed = false;
   };
+  struct Watched {
+    Usage usage;
+    // The last change other than kFollows, and its event's sequence.
+    ReplicaChange change = ReplicaChange::kDataGone;
+    uint64_t changed_at = 0;
+  };
 
   void Add(RegionEvent event, std::string_view commands);
 
@@ -55,8 +65,9 @@ class Inbox final : public RegionObserver {
   std::atomic<size_t> limit_{0};
   std::atomic<bool> watching_{false};
   Mutex mutex_;
-  absl::flat_hash_map<uint64_t, Usage> watched_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<uint64_t, Watched> watched_ ABSL_GUARDED_BY(mutex_);
   uint64_t next_take_ ABSL_GUARDED_BY(mutex_) = 1;
+  uint64_t next_sequence_ ABSL_GUARDED_BY(mutex_) = 1;
   std::vector<RegionEvent> events_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };

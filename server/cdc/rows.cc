@@ -85,7 +85,13 @@ absl::Status RowReader::ReadOldValue(std::string_view key, uint64_t commit_ts, s
                                                          .within_prefix = true});
   }
   engine::Iterator& it = *versions_;
-  for (it.Seek(Versioned(key, commit_ts - 1)); it.Valid() && it.key().starts_with(key);) {
+  // A range deletion takes this version with the older ones, whose absence then means nothing.
+  const std::string version = Versioned(key, commit_ts);
+  if (it.Seek(version); !it.Valid() || it.key() != version) {
+    RETURN_IF_ERROR(it.status());
+    return NotFound("the version that was committed at {} is gone", commit_ts);
+  }
+  for (it.Next(); it.Valid() && it.key().starts_with(key);) {
     if (it.key().size() != key.size() + kTimestampBytes) {  // A raw key.
       it.Next();
       continue;

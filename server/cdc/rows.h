@@ -35,7 +35,7 @@ class RowReader {
       : engine_(*engine), options_(options) {}
 
   // Fills *row from an entry of the write family; false if that is no change that is wanted.
-  // NotFound: a value is gone, with a range or a replica or as garbage.
+  // NotFound: a value or the entry is gone, with a range or a replica or as garbage.
   absl::StatusOr<bool> Read(const RowSelection& wanted, std::string_view data_key,
                             std::string_view record, Row* row);
 

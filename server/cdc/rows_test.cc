@@ -34,6 +34,7 @@ class RowsTest : public engine::TableFilesFixture {
   }
   // Of row 0.  Such a read fails if it passes over thousands of tombstones.
   std::string OldValueAt(uint64_t ts) {
+    Commit(1, ts, PutRecord("new"));
     Row row;
     const absl::StatusOr<bool> found =
         RowReader(db_.get(), {.cache_only = true}).Read(wanted_, At(0, ts), PutRecord("new"), &row);
