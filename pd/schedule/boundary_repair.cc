@@ -47,7 +47,10 @@ absl::Status CheckMayChange(const ClusterView& view, const OperatorController& r
     return Unavailable("a region has not reported yet");
   }
   if (region->meta.is_in_flashback()) return FailedPrecondition("a region is fenced");
-  if (running.Running(region->id()) != nullptr) return Unavailable("a region has an operator");
+  if (const Operator* op = running.Running(region->id());
+      op != nullptr && !op->SearchesSplitKey()) {
+    return Unavailable("a region has an operator");
+  }
   if (!view.config.schedule().allow_split) return FailedPrecondition("splits are turned off");
   return absl::OkStatus();
 }
@@ -69,7 +72,7 @@ absl::StatusOr<Operator> MergeAtRawBoundary(const ClusterView& view,
     return Unavailable("a replica is down or behind");
   }
   if (left->measured_bytes > right->measured_bytes) left.swap(right);  // The smaller one moves.
-  return MergeInto(view, std::move(left), std::move(right), "repair-boundary", 0);
+  return MergeInto(view, std::move(left), std::move(right), kRepairBoundary, 0);
 }
 
 }  // namespace
@@ -84,7 +87,7 @@ absl::StatusOr<Operator> RepairBoundary(const ClusterView& view, const OperatorC
   for (const RegionPtr& part : {region, next}) {
     RETURN_IF_ERROR(CheckMayChange(view, running, part));
     if (std::vector<std::string> keys = KeysNextToRawBoundaries(*part); !keys.empty()) {
-      Operator op = SplitAt(view, *part, pdpb::USEKEY, std::move(keys), "repair-boundary", 0);
+      Operator op = SplitAt(view, *part, pdpb::USEKEY, std::move(keys), kRepairBoundary, 0);
       op.priority = OperatorPriority::kHigh;
       return op;
     }

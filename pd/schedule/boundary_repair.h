@@ -3,8 +3,7 @@
 // 1. The regions on both sides are split at decodable keys close to the boundary.  From then on,
 //    clients can reach nearly all keys.
 // 2. The regions between those two keys are merged, from left to right.  They have only the raw
-// keys
-//    that share their first eight bytes with the boundary, so little data moves as a rule.
+//    keys that share their first eight bytes with the boundary, so little data moves as a rule.
 #pragma once
 
 #include <absl/status/statusor.h>

@@ -4,6 +4,7 @@
 
 #include "lib/base/boundaries.h"
 #include "lib/base/memcomparable.h"
+#include "pd/schedule/builder.h"
 #include "pd/schedule/testing/world.h"
 
 namespace tikv::pd {
@@ -81,6 +82,23 @@ TEST_F(BoundaryRepairTest, FencesInWhatIsTooLargeForOneRegion) {
   }
   const RegionPtr first = regions_.Prev(ends.front());
   EXPECT_TRUE(absl::IsFailedPrecondition(RepairBoundary(View(), controller_, first).status()));
+}
+
+// Seed 68127240.
+TEST_F(BoundaryRepairTest, ReplacesASplitThatMayNeverFindItsKey) {
+  Divide({"bench/000001"}, 1);
+  const RegionPtr region = regions_.ByKey("");
+  Operator order = SplitAt(View(), *region, pdpb::SCAN, {}, "admin-split-region", kOpAdmin);
+  order.priority = OperatorPriority::kUrgent;
+  ASSERT_TRUE(controller_.Add(View(), order).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(controller_.Add(View(), order)));
+
+  const absl::StatusOr<Operator> repair = RepairBoundary(View(), controller_, region);
+  ASSERT_TRUE(repair.ok()) << repair.status();
+  ASSERT_TRUE(controller_.Add(View(), *repair).ok());
+  EXPECT_EQ(controller_.Running(region->id())->desc, "repair-boundary");
+  // The repair names its keys, so the next lookup lets it run.
+  EXPECT_TRUE(absl::IsUnavailable(RepairBoundary(View(), controller_, region).status()));
 }
 
 }  // namespace

@@ -107,6 +107,10 @@ bool MergesAcrossGrant(const ClusterView& view, const Operator& op) {
          view.granted->Contains(std::max(merge->source->start(), merge->target->start()));
 }
 
+bool MayReplace(const Operator& op, const Operator& old) {
+  return op.priority > old.priority || (op.desc == kRepairBoundary && old.SearchesSplitKey());
+}
+
 Operator ReserveTarget(const Operator& merge) {
   CHECK(!merge.steps.empty() && std::holds_alternative<MergeRegion>(merge.steps.back()));
   const RegionInfo& target = *std::get<MergeRegion>(merge.steps.back()).target;
@@ -204,7 +208,7 @@ absl::Status OperatorController::Admit(const ClusterView& view, const Operator& 
     if (observer_ != nullptr) observer_->OnLimited(op);
     return s;
   }
-  if (const Operator* old = Running(op.region); old != nullptr && old->priority >= op.priority) {
+  if (const Operator* old = Running(op.region); old != nullptr && !MayReplace(op, *old)) {
     return FailedPrecondition("region {} has an operator already", op.region.value);
   }
   return absl::OkStatus();

@@ -34,6 +34,11 @@ uint32_t KindByName(std::string_view name) {
   return 0;
 }
 
+bool Operator::SearchesSplitKey() const {
+  const auto* split = finished() ? nullptr : std::get_if<SplitRegion>(&steps[current]);
+  return split != nullptr && split->policy != pdpb::USEKEY;
+}
+
 bool Operator::Explains(const metapb::RegionEpoch& now) const {
   CHECK(!finished());
   uint64_t version = epoch.version(), conf_ver = epoch.conf_ver();

@@ -42,6 +42,8 @@ inline std::string StatusText(OperatorStatus status) {
   return pdpb::OperatorStatus_Name(WireStatus(status));
 }
 
+inline constexpr char kRepairBoundary[] = "repair-boundary";
+
 // A plain value; OperatorController moves it through its steps.
 struct Operator {
   std::string desc;   // "balance-leader", "admin-add-peer"
@@ -62,6 +64,10 @@ struct Operator {
   int64_t last_sent_ms = 0;
 
   bool finished() const { return current >= steps.size(); }
+  // A split that leaves the choice of the key to the store.  An empty region has none, and stays
+  // empty while clients wait for the repair of its boundaries, so the repair replaces this
+  // operator.
+  bool SearchesSplitKey() const;
   // Whether the steps up to the current one can have led to this epoch.  REQUIRES: not finished.
   bool Explains(const metapb::RegionEpoch& now) const;
   // "balance-leader {transfer leader: store 1 to 2} (kind:leader, region:7(3, 5), ...)".
