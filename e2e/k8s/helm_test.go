@@ -151,12 +151,12 @@ func (k *kubernetes) rollOperatorBack(old string) {
 	back, forward := commands[0], commands[1]
 	spec := k.storedSpec()
 
-	k.expectRollbackRefused(old)
+	k.failsWith(olderCRDRefused, "helm rollback"+operatorRelease+"1")
 	require.JSONEq(k, spec, k.storedSpec())
 	k.sh("out=$(helm rollback" + operatorRelease + "2>&1) || grep 'no .* with the name .* found' <<<$out")
-	k.sh(forward)
+	k.keepsCRDsGuarded(forward)
 
-	k.expectRollbackRefused(old)
+	k.failsWith(olderCRDRefused, "helm rollback"+operatorRelease+"1")
 	k.sh(back)
 	require.NotContains(k, k.operatorImage(), version)
 	if !strings.Contains(spec, `"paused":true`) {
@@ -166,15 +166,8 @@ func (k *kubernetes) rollOperatorBack(old string) {
 	k.sh(forward)
 	require.Contains(k, k.operatorImage(), version)
 
-	k.sh(upgradeOperator + "--set logLevel=debug; helm rollback" + operatorRelease + "--wait")
+	k.keepsCRDsGuarded(upgradeOperator + "--set logLevel=debug; helm rollback" + operatorRelease + "--wait")
 	require.JSONEq(k, spec, k.storedSpec())
-}
-
-// expectRollbackRefused first waits for the policy, which each upgrade deletes and creates again as a hook.
-func (k *kubernetes) expectRollbackRefused(old string) {
-	k.Helper()
-	k.awaitRefusal(olderCRDRefused, "kubectl apply -f "+old+"/charts/tikv-operator/files/crds")
-	k.failsWith(olderCRDRefused, "helm rollback"+operatorRelease+"1")
 }
 
 func (k *kubernetes) operatorImage() string {

@@ -40,6 +40,7 @@ func (k *kubernetes) installFromFirstRelease() {
 	notes := k.sh(upgradeOperator)
 	k.sh(regexp.MustCompile(`(?s)kubectl apply.*\nEND\n`).FindString(notes))
 	k.sh(edit(`{"paused": true, "encryption": {"secretName": "key"}, "backup": {"url": "/backups"}}`))
+	k.awaitRefusal(olderCRDRefused, "kubectl apply -f "+first+"/charts/tikv-operator/files/crds")
 	k.rollOperatorBack(first)
 	k.sh("kubectl delete tikvcluster/basic; helm uninstall" + operatorRelease + "--wait")
 }

@@ -14,18 +14,19 @@ items.  CEL has no recursion and no local variables, so this template recurses, 
 {{- end }}
 
 {{/*
-As a hook, the policy stays with the CRDs when the release goes back to an older chart or is uninstalled.  Takes a list
-of the root context and the hook's events.
+As a hook, the policy stays with the CRDs when the release goes back to an older chart or is uninstalled.  This template
+and the next two take a dict of the root context, the hook's events, and whether it is the interim policy.
 */}}
 {{- define "tikv-operator.fieldGuardMetadata" -}}
-name: tikv-crds
-labels: {{- include "tikv-operator.labels" (first .) | nindent 2 }}
+name: tikv-crds{{ if .interim }}-interim{{ end }}
+labels: {{- include "tikv-operator.labels" .root | nindent 2 }}
 annotations:
-  helm.sh/hook: {{ last . }}
-  helm.sh/hook-delete-policy: before-hook-creation
+  helm.sh/hook: {{ .events }}
+  helm.sh/hook-weight: {{ if .interim }}"-1"{{ else }}"0"{{ end }}
+  helm.sh/hook-delete-policy: before-hook-creation{{ if .interim }},hook-succeeded{{ end }}
 {{- end }}
 
-{{/* Takes a list of the root context, a chart whose CRDs are let through (or ""), and the hook's events. */}}
+{{/* Also takes undoTo, a chart whose CRDs are let through. */}}
 {{- define "tikv-operator.fieldGuard" -}}
 # When a CRD loses a field, the API server erases it from each object at the next write.
 apiVersion: admissionregistration.k8s.io/v1
@@ -38,7 +39,7 @@ spec:
       - {apiGroups: [apiextensions.k8s.io], apiVersions: [v1], resources: [customresourcedefinitions], operations: [UPDATE]}
   matchConditions:
     - {name: ours, expression: oldObject.spec.group == 'tikv.org'}
-    {{- with index . 1 }}
+    {{- with .undoTo }}
     - name: not-undoing-the-upgrade
       expression: {{ printf "object.metadata.?labels[?'helm.sh/chart'].orValue('') != %q" . | quote }}
     {{- end }}
@@ -53,24 +54,39 @@ spec:
       reason: Forbidden
 {{- end }}
 
-{{- if and .Values.deletionGuard.enabled .Values.crds.create }}
-{{- $afterSuccess := "post-install,post-upgrade,post-rollback" }}
-{{ include "tikv-operator.fieldGuard" (list . "" $afterSuccess) }}
----
+{{- define "tikv-operator.fieldGuardBinding" -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
-metadata: {{- include "tikv-operator.fieldGuardMetadata" (list . $afterSuccess) | nindent 2 }}
+metadata: {{- include "tikv-operator.fieldGuardMetadata" . | nindent 2 }}
 spec:
-  policyName: tikv-crds
+  policyName: {{ get (include "tikv-operator.fieldGuardMetadata" . | fromYaml) "name" }}
   validationActions: [Deny]
+{{- end }}
+
+{{- if and .Values.deletionGuard.enabled .Values.crds.create }}
+{{- $guard := dict "root" . "events" "post-install,post-upgrade,post-rollback" }}
+{{ include "tikv-operator.fieldGuard" $guard }}
+---
+{{ include "tikv-operator.fieldGuardBinding" $guard }}
+
+{{- /*
+Helm replaces a hook by deleting and creating it.  If the API server loaded its policies in between, the CRDs would be
+unguarded until its next load, a second later.  So a copy is created first and deleted last.
+*/}}
+{{- $interim := dict "root" . "events" $guard.events "interim" true }}
 
 {{- /* Until an upgrade has succeeded, the CRDs may return to the chart that it started from, as --atomic needs. */}}
 {{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" "tikv-crds" }}
 {{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "tikvclusters.tikv.org" }}
 {{- $installed := dig "metadata" "labels" "helm.sh/chart" "" $crd }}
 {{- if and $installed (ne $installed (get (include "tikv-operator.labels" . | fromYaml) "helm.sh/chart")) }}
+{{- $_ := set $interim "events" (print "pre-upgrade," $guard.events) }}
 ---
-{{ include "tikv-operator.fieldGuard" (list . $installed "pre-upgrade") }}
+{{ include "tikv-operator.fieldGuard" (dict "root" . "events" "pre-upgrade" "undoTo" $installed) }}
 {{- end }}
 {{- end }}
+---
+{{ include "tikv-operator.fieldGuard" $interim }}
+---
+{{ include "tikv-operator.fieldGuardBinding" $interim }}
 {{- end }}
