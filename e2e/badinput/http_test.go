@@ -441,6 +441,7 @@ func badOperator(v *variant) error {
 		{400, "missing store id", input{"name": "add-peer", "region_id": v.region.Id, "store_id": 0}},
 		{400, "policy is not supported", input{"name": "split-region", "region_id": v.region.Id, "policy": "no"}},
 		{400, "hex strings", input{"name": "split-region", "region_id": v.region.Id, "policy": "usekey", "keys": []string{"xyz", "F"}}},
+		{500, "is inside region", input{"name": "split-region", "region_id": v.region.Id, "policy": "usekey", "keys": []string{fmt.Sprintf("%x", v.region.StartKey)}}},
 		{500, "not adjacent", input{"name": "merge-region", "source_region_id": v.region.Id, "target_region_id": v.region.Id}},
 		{500, "ErrRegionNotFound", input{"name": "merge-region", "source_region_id": v.region.Id, "target_region_id": unknown}},
 		{400, "invalid target region id", input{"name": "merge-region", "source_region_id": v.region.Id}},

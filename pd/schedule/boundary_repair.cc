@@ -48,7 +48,7 @@ absl::Status CheckMayChange(const ClusterView& view, const OperatorController& r
   }
   if (region->meta.is_in_flashback()) return FailedPrecondition("a region is fenced");
   if (const Operator* op = running.Running(region->id());
-      op != nullptr && !op->SearchesSplitKey()) {
+      op != nullptr && !op->YieldsToRepair(view.now_ms)) {
     return Unavailable("a region has an operator");
   }
   if (!view.config.schedule().allow_split) return FailedPrecondition("splits are turned off");

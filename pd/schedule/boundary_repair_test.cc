@@ -84,22 +84,36 @@ TEST_F(BoundaryRepairTest, FencesInWhatIsTooLargeForOneRegion) {
   EXPECT_TRUE(absl::IsFailedPrecondition(RepairBoundary(View(), controller_, first).status()));
 }
 
+class OverdueSplitTest : public BoundaryRepairTest,
+                         public testing::WithParamInterface<pdpb::CheckPolicy> {};
+
 // Seed 68127240.
-TEST_F(BoundaryRepairTest, ReplacesASplitThatMayNeverFindItsKey) {
+TEST_P(OverdueSplitTest, IsReplacedByTheRepair) {
   Divide({"bench/000001"}, 1);
   const RegionPtr region = regions_.ByKey("");
-  Operator order = SplitAt(View(), *region, pdpb::SCAN, {}, "admin-split-region", kOpAdmin);
+  const auto check = [&] {
+    ClusterView view = View();
+    view.decodable = true;
+    return checker_.Check(view, region);
+  };
+  Operator order = SplitAt(View(), *region, GetParam(), {"a"}, "admin-split-region", kOpAdmin);
   order.priority = OperatorPriority::kUrgent;
   ASSERT_TRUE(controller_.Add(View(), order).ok());
-  EXPECT_TRUE(absl::IsFailedPrecondition(controller_.Add(View(), order)));
+  EXPECT_FALSE(check().has_value());
+  EXPECT_TRUE(absl::IsUnavailable(RepairBoundary(View(), controller_, region).status()));
 
-  const absl::StatusOr<Operator> repair = RepairBoundary(View(), controller_, region);
-  ASSERT_TRUE(repair.ok()) << repair.status();
+  now_ms_ += 3'000;
+  EXPECT_TRUE(absl::IsFailedPrecondition(controller_.Add(View(), order)));
+  const std::optional<Operator> repair = check();
+  ASSERT_TRUE(repair.has_value());
   ASSERT_TRUE(controller_.Add(View(), *repair).ok());
   EXPECT_EQ(controller_.Running(region->id())->desc, "repair-boundary");
-  // The repair names its keys, so the next lookup lets it run.
-  EXPECT_TRUE(absl::IsUnavailable(RepairBoundary(View(), controller_, region).status()));
+
+  now_ms_ += 3'000;
+  EXPECT_FALSE(check().has_value());
 }
+
+INSTANTIATE_TEST_SUITE_P(Policies, OverdueSplitTest, testing::Values(pdpb::SCAN, pdpb::USEKEY));
 
 }  // namespace
 }  // namespace tikv::pd

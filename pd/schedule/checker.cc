@@ -43,8 +43,9 @@ bool RegionChecker::Paused(const std::string& name, int64_t now_ms) const {
 }
 
 std::optional<Operator> RegionChecker::Check(const ClusterView& view, RegionPtr region) const {
-  if (region->leader.id() == 0 || controller_->Running(region->id()) != nullptr) {
-    return std::nullopt;
+  if (region->leader.id() == 0) return std::nullopt;
+  if (const Operator* running = controller_->Running(region->id())) {
+    return running->YieldsToRepair(view.now_ms) ? CheckRawBoundaries(view, region) : std::nullopt;
   }
   if (region->InJointState()) {
     if (Paused("joint-state", view.now_ms)) return std::nullopt;

@@ -107,8 +107,8 @@ bool MergesAcrossGrant(const ClusterView& view, const Operator& op) {
          view.granted->Contains(std::max(merge->source->start(), merge->target->start()));
 }
 
-bool MayReplace(const Operator& op, const Operator& old) {
-  return op.priority > old.priority || (op.desc == kRepairBoundary && old.SearchesSplitKey());
+bool MayReplace(const Operator& op, const Operator& old, int64_t now_ms) {
+  return op.priority > old.priority || (op.desc == kRepairBoundary && old.YieldsToRepair(now_ms));
 }
 
 Operator ReserveTarget(const Operator& merge) {
@@ -208,7 +208,8 @@ absl::Status OperatorController::Admit(const ClusterView& view, const Operator& 
     if (observer_ != nullptr) observer_->OnLimited(op);
     return s;
   }
-  if (const Operator* old = Running(op.region); old != nullptr && !MayReplace(op, *old)) {
+  if (const Operator* old = Running(op.region);
+      old != nullptr && !MayReplace(op, *old, view.now_ms)) {
     return FailedPrecondition("region {} has an operator already", op.region.value);
   }
   return absl::OkStatus();

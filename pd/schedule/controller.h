@@ -32,7 +32,7 @@ class OperatorController {
  public:
   // Takes the operator up.  FailedPrecondition when the region changed since it was made, has an
   // operator of the same or a higher priority, or a store's limit is used up; NotFound when the
-  // region is gone.  An operator of lower priority is replaced; see also SearchesSplitKey.
+  // region is gone.  An operator of lower priority is replaced; see also YieldsToRepair.
   absl::Status Add(const ClusterView& view, Operator op);
   // The region has reported: ends or advances its operator.  True when `order` was filled.
   bool OnHeartbeat(const ClusterView& view, const RegionInfo& region,

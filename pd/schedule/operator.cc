@@ -34,9 +34,10 @@ uint32_t KindByName(std::string_view name) {
   return 0;
 }
 
-bool Operator::SearchesSplitKey() const {
-  const auto* split = finished() ? nullptr : std::get_if<SplitRegion>(&steps[current]);
-  return split != nullptr && split->policy != pdpb::USEKEY;
+bool Operator::YieldsToRepair(int64_t now_ms) const {
+  constexpr int64_t kOverdueMs = 3'000;
+  return !finished() && std::holds_alternative<SplitRegion>(steps[current]) &&
+         desc != kRepairBoundary && now_ms - step_started_ms >= kOverdueMs;
 }
 
 bool Operator::Explains(const metapb::RegionEpoch& now) const {

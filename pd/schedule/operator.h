@@ -64,10 +64,9 @@ struct Operator {
   int64_t last_sent_ms = 0;
 
   bool finished() const { return current >= steps.size(); }
-  // A split that leaves the choice of the key to the store.  An empty region has none, and stays
-  // empty while clients wait for the repair of its boundaries, so the repair replaces this
-  // operator.
-  bool SearchesSplitKey() const;
+  // Whether a boundary repair may replace it: a split that is overdue may never happen.  The store
+  // may refuse its keys, or find none in a region that stays empty while clients await the repair.
+  bool YieldsToRepair(int64_t now_ms) const;
   // Whether the steps up to the current one can have led to this epoch.  REQUIRES: not finished.
   bool Explains(const metapb::RegionEpoch& now) const;
   // "balance-leader {transfer leader: store 1 to 2} (kind:leader, region:7(3, 5), ...)".
