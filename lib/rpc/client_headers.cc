@@ -53,7 +53,7 @@ absl::StatusCode OfHttp(int status) {
 }  // namespace
 
 nghttp2_session* NewClientSession(const nghttp2_session_callbacks* callbacks, void* user_data,
-                                  uint32_t window_bytes) {
+                                  uint32_t window_bytes, uint32_t frame_bytes) {
   nghttp2_option* option = nullptr;
   if (nghttp2_option_new(&option) != 0) return nullptr;
   nghttp2_option_set_no_auto_window_update(option, 1);
@@ -65,6 +65,7 @@ nghttp2_session* NewClientSession(const nghttp2_session_callbacks* callbacks, vo
   const nghttp2_settings_entry settings[] = {
       {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, window_bytes},
+      {NGHTTP2_SETTINGS_MAX_FRAME_SIZE, frame_bytes},
       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kMaxHeaderBytes},
   };
   if (nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, std::size(settings)) == 0)

@@ -13,8 +13,9 @@
 namespace tikv::rpc {
 
 // A client's session whose owner returns flow-control credit by hand.  Null without memory.
+// Submit no further settings: Go's net/http may acknowledge two SETTINGS frames with one.
 nghttp2_session* NewClientSession(const nghttp2_session_callbacks* callbacks, void* user_data,
-                                  uint32_t window_bytes);
+                                  uint32_t window_bytes, uint32_t frame_bytes = 16 << 10);
 
 // Where a request goes, and who sends it.
 struct RequestTarget {

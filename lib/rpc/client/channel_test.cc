@@ -13,6 +13,7 @@
 #include "lib/http/testing/certificates.h"
 #include "lib/rpc/client/pool.h"
 #include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {
@@ -450,6 +451,44 @@ TEST_P(ChannelTest, KeepaliveEndsCallsToAServerThatHangs) {
   EXPECT_TRUE(channel->UnaryAndWait("/t.T/Hang", "", {}).ok());
   EXPECT_TRUE(absl::IsUnavailable(channel->UnaryAndWait("/t.T/Hang", "now", {}).status()));
   released.Set(true);
+}
+
+// Go's net/http, and so the proxies built on it, may acknowledge two SETTINGS frames with one.  It
+// then sends the large frames that the second allows, and nghttp2 ends the connection.
+TEST(Http2Channel, OpensWithOneSettingsFrame) {
+  const int listener = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof address;
+  ASSERT_EQ(bind(listener, reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(getsockname(listener, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  ASSERT_EQ(listen(listener, 1), 0);
+
+  int settings_frames = 0;
+  std::thread server([&] {
+    const int fd = accept(listener, nullptr, nullptr);
+    const auto receive = [fd](size_t bytes) {
+      std::vector<uint8_t> got(bytes, 0);
+      if (bytes > 0 && recv(fd, got.data(), bytes, MSG_WAITALL) != std::ssize(got)) got.clear();
+      return got;
+    };
+    const std::string settings = Frame(kSettings, 0, 0, "");
+    EXPECT_EQ(send(fd, settings.data(), settings.size(), MSG_NOSIGNAL), std::ssize(settings));
+    receive(Opening().front().size());
+    for (auto header = receive(9); !header.empty() && header[3] != kHeaders; header = receive(9)) {
+      settings_frames += header[3] == kSettings && header[4] != kAck;
+      receive(header[1] << 8 | header[2]);
+    }
+    close(fd);
+    close(listener);
+  });
+  LoopExecutor executor("client");
+  Http2ChannelPool pool({}, &executor);
+  const auto channel = pool.Get(fmt::format("127.0.0.1:{}", ntohs(address.sin_port)));
+  EXPECT_TRUE(absl::IsUnavailable(channel->UnaryAndWait("/t.T/Echo", "", {}).status()));
+  server.join();
+  EXPECT_EQ(settings_frames, 1);
 }
 
 TEST(Http2Channel, NamesItsExpiredCertificate) {

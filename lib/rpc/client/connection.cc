@@ -63,13 +63,12 @@ struct Http2Callbacks {
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(table, OnData);
     nghttp2_session_callbacks_set_on_stream_close_callback(table, OnClosed);
     nghttp2_session_callbacks_set_on_frame_not_send_callback(table, OnNotSent);
-    nghttp2_session* session = NewClientSession(table, self, Http2Connection::kWindowBytes);
+    nghttp2_session* session =
+        NewClientSession(table, self, Http2Connection::kWindowBytes, /*frame_bytes=*/1 << 20);
     nghttp2_session_callbacks_del(table);
     CHECK(session != nullptr) << "out of memory";
     // The streams' windows bound the memory.
     nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, 1 << 30);
-    const nghttp2_settings_entry large_frames{NGHTTP2_SETTINGS_MAX_FRAME_SIZE, 1 << 20};
-    nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, &large_frames, 1);
     return session;
   }
 };
