@@ -2,6 +2,7 @@
 
 #include <spdlog/async.h>
 #include <spdlog/async_logger.h>
+#include <spdlog/sinks/null_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
@@ -16,7 +17,19 @@
 namespace tikv::log {
 namespace {
 
-constexpr int kLastWordsPolls = 20'000;  // Of a yield each: some tens of milliseconds.
+// A process that is about to end does not wait longer for a stuck disk or pipe.
+void AwaitAtMostASecond(const std::function<bool()>& done) {
+  for (int ms = 0; ms < 1'000 && !done(); ++ms) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+}
+
+// As a logger's last sink, it counts the lines that the others have had.
+struct LineCounter : spdlog::sinks::null_sink_st {
+  void sink_it_(const spdlog::details::log_msg&) override { ++lines; }
+
+  std::atomic<size_t> lines{0};
+};
 
 // spdlog's asynchronous logger: a bounded queue of finished lines and one thread that writes.
 class SpdlogOutput : public Output {
@@ -25,8 +38,9 @@ class SpdlogOutput : public Output {
       : sink_(std::move(sink)) {
     sink_->set_pattern("%v");
     pool_ = std::make_shared<spdlog::details::thread_pool>(queued_lines, 1);
-    logger_ = std::make_shared<spdlog::async_logger>("", sink_, pool_,
-                                                     spdlog::async_overflow_policy::overrun_oldest);
+    logger_ =
+        std::make_shared<spdlog::async_logger>("", spdlog::sinks_init_list{sink_, written_}, pool_,
+                                               spdlog::async_overflow_policy::overrun_oldest);
     logger_->set_level(spdlog::level::trace);
     logger_->flush_on(spdlog::level::trace);  // In the writing thread, after each line.
     // A full disk is not the program's end, and its own report would come in a flood.
@@ -34,11 +48,14 @@ class SpdlogOutput : public Output {
   }
 
   void Write(std::string line) override {
+    ++submitted_;
     logger_->log(spdlog::level::info, spdlog::string_view_t(line));
   }
 
   void WriteLast(std::string_view line) override {
-    for (int i = 0; i < kLastWordsPolls && pool_->queue_size() > 0; ++i) std::this_thread::yield();
+    // An empty queue is not enough: the last line taken from it may not be written yet.
+    const size_t earlier = submitted_;
+    AwaitAtMostASecond([&] { return written_->lines + pool_->overrun_counter() >= earlier; });
     try {
       sink_->log(spdlog::details::log_msg("", spdlog::level::critical,
                                           spdlog::string_view_t(line.data(), line.size())));
@@ -49,6 +66,8 @@ class SpdlogOutput : public Output {
 
  private:
   spdlog::sink_ptr sink_;
+  std::atomic<size_t> submitted_{0};
+  const std::shared_ptr<LineCounter> written_ = std::make_shared<LineCounter>();
   std::shared_ptr<spdlog::details::thread_pool> pool_;  // Its destructor writes what is queued.
   std::shared_ptr<spdlog::async_logger> logger_;
 };
@@ -107,9 +126,7 @@ std::shared_ptr<Output> StderrOutput(size_t queued_lines) {
 }
 
 void AwaitStderrBacklog() {
-  for (int ms = 0; ms < 1'000 && g_stderr_backlog > 0; ++ms) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
+  AwaitAtMostASecond([] { return g_stderr_backlog <= 0; });
 }
 
 std::string RotatedName(const std::string& path, int number) {

@@ -17,7 +17,7 @@ class Output {
   virtual ~Output() = default;
   virtual void Write(std::string line) = 0;
   // For the last words of a process: what is queued is written before `line`, unless that takes
-  // longer than a moment; `line` is on its way to the file when this returns.
+  // longer than a second; `line` is on its way to the file when this returns.
   virtual void WriteLast(std::string_view line) = 0;
 };
 
