@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <utility>
 
 #include "lib/base/memcomparable.h"
 
@@ -64,6 +66,20 @@ std::string DecodableBefore(std::string_view key) {
 std::string RoundBoundary(std::string_view key) {
   std::string before = DecodableBefore(key);
   return before.empty() ? DecodableAfter(key) : before;
+}
+
+std::vector<std::string> RoundSplitKeys(std::string_view start, std::string_view end,
+                                        const std::vector<std::string>& keys) {
+  const auto before_end = [end](std::string_view key) { return end.empty() || key < end; };
+  // No transactional key leads to this region.  PD leaves such regions if they are many and large.
+  if (!before_end(DecodableAfter(start))) return keys;
+  std::set<std::string> rounded;
+  for (const std::string& key : keys) {
+    std::string near = DecodableBefore(key);
+    if (near <= start) near = DecodableAfter(key);
+    if (before_end(near)) rounded.insert(std::move(near));
+  }
+  return {rounded.begin(), rounded.end()};
 }
 
 }  // namespace tikv

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace tikv {
 
@@ -31,5 +32,10 @@ std::string DecodableBefore(std::string_view key);
 // What stands in for `key` as a boundary.  It is DecodableBefore unless that is "", so that the raw
 // keys that begin with `key` stay on its right.
 std::string RoundBoundary(std::string_view key);
+
+// Where a split of the region [start, end) at `keys` lands; nowhere if no decodable key is near.
+// `keys` are sorted and inside the region, after its start, and so is the result.
+std::vector<std::string> RoundSplitKeys(std::string_view start, std::string_view end,
+                                        const std::vector<std::string>& keys);
 
 }  // namespace tikv

@@ -1,7 +1,11 @@
 #include "pd/schedule/builder.h"
 
 #include <algorithm>
+#include <set>
 
+#include "lib/base/boundaries.h"
+#include "lib/base/bytes.h"
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "pd/schedule/filter.h"
 #include "pd/schedule/fit.h"
@@ -311,6 +315,29 @@ Operator SplitAt(const ClusterView& view, const RegionInfo& region, pdpb::CheckP
                          pdpb::CheckPolicy_Name(policy));
   op.steps.push_back(SplitRegion{policy, std::move(keys), region.meta.region_epoch().version()});
   return op;
+}
+
+absl::Status CheckSplitKeys(const ClusterView& view, const RegionInfo& region,
+                            const std::vector<std::string>& keys) {
+  const std::string name = fmt::format(R"(region {} (from "{}" to "{}"))", region.id().value,
+                                       Hex(region.start()), Hex(region.end()));
+  std::set<std::string> inside;
+  for (const std::string& key : keys) {
+    const std::string_view boundary = WithoutVersionSuffix(key);
+    if (!region.Contains(boundary)) {
+      return FailedPrecondition(R"(split key "{}" is outside {})", Hex(key), name);
+    }
+    if (boundary != region.start()) inside.emplace(boundary);
+  }
+  if (inside.empty()) return FailedPrecondition("none of the split keys is inside {}", name);
+  if (view.decodable &&
+      RoundSplitKeys(region.start(), region.end(), {inside.begin(), inside.end()}).empty()) {
+    return FailedPrecondition(
+        "{} cannot be split at these keys: in a cluster with transactional data, raw keys with "
+        "the same first 8 bytes stay in one region",
+        name);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace tikv::pd

@@ -74,5 +74,9 @@ Operator LeaveJointState(const ClusterView& view, const RegionInfo& region);
 inline constexpr size_t kMaxKeysPerSplit = 256;
 Operator SplitAt(const ClusterView& view, const RegionInfo& region, pdpb::CheckPolicy policy,
                  std::vector<std::string> keys, std::string desc, uint32_t kind);
+// FailedPrecondition if the store would refuse to split the region at these keys.  It cannot tell
+// PD so, and the operator would block the region until it timed out.
+absl::Status CheckSplitKeys(const ClusterView& view, const RegionInfo& region,
+                            const std::vector<std::string>& keys);
 
 }  // namespace tikv::pd

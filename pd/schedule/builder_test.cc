@@ -1,8 +1,11 @@
 // What an operator may consist of.
 #include "pd/schedule/builder.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/base/boundaries.h"
+#include "lib/base/memcomparable.h"
 #include "pd/schedule/testing/world.h"
 
 namespace tikv::pd {
@@ -57,6 +60,36 @@ TEST_F(World, NoPeerGoesToAStoreThatIsNotThereOrLeaves) {
   EXPECT_TRUE(MovePeer(view, r, StoreId(1), StoreId(3), "test", kOpAdmin).ok());
   ASSERT_TRUE(stores_.Remove(StoreId(3), /*destroyed=*/false, /*needed=*/0).ok());
   EXPECT_FALSE(MovePeer(view, r, StoreId(1), StoreId(3), "test", kOpAdmin).ok());
+}
+
+TEST_F(World, EverySplitKeyMustBeInTheRegion) {
+  const auto key = [](std::string_view plain) { return EncodeMemcomparable(plain); };
+  const auto region = Region(1, {1, 2, 3});
+  region->meta.set_start_key(key("b"));
+  region->meta.set_end_key(key("d"));
+  const auto refusal = [&](const std::vector<std::string>& keys) {
+    return std::string(CheckSplitKeys(View(), *region, keys).message());
+  };
+  EXPECT_EQ(refusal({key("c2"), key("b"), key("c1"), key("c1") + "version1"}), "");
+  for (const char* outside : {"a", "d", "e"}) {
+    EXPECT_THAT(refusal({key("c"), key(outside)}), testing::HasSubstr("is outside region 1"));
+  }
+  EXPECT_EQ(refusal({key("b"), key("b") + "version1"}),
+            R"(none of the split keys is inside region 1 )"
+            R"((from "6200000000000000F8" to "6400000000000000F8"))");
+}
+
+TEST_F(World, ARawSplitKeyNeedsADecodableOneNearbyOnceThereAreTransactions) {
+  const auto region = Region(1, {1, 2, 3});
+  region->meta.set_start_key(DecodableBefore("tenants/a"));
+  region->meta.set_end_key(DecodableAfter("tenants/a"));
+  ClusterView view = View();
+  EXPECT_TRUE(CheckSplitKeys(view, *region, {"tenants/b"}).ok());
+  view.decodable = true;
+  EXPECT_THAT(std::string(CheckSplitKeys(view, *region, {"tenants/b"}).message()),
+              testing::HasSubstr("the same first 8 bytes"));
+  region->meta.clear_end_key();
+  EXPECT_TRUE(CheckSplitKeys(view, *region, {"tenants/b"}).ok());
 }
 
 }  // namespace

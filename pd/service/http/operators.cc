@@ -186,12 +186,7 @@ absl::StatusOr<Build> ReadSplit(const Arguments& a) {
     return InvalidArgument("policy usekey needs keys");
   }
   return Build([=](const ClusterView& v, const RegionPtr& r) -> Built {
-    const auto divides = [&r](const std::string& key) {
-      return key > r->start() && r->Contains(key);
-    };
-    if (how == pdpb::USEKEY && std::ranges::none_of(keys, divides)) {
-      return FailedPrecondition("none of the split keys is inside region {}", r->id().value);
-    }
+    if (how == pdpb::USEKEY) RETURN_IF_ERROR(CheckSplitKeys(v, *r, keys));
     return SplitAt(v, *r, how, keys, "admin-split-region", kOpAdmin);
   });
 }

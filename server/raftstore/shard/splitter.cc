@@ -1,7 +1,6 @@
 #include "server/raftstore/shard/splitter.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "lib/base/boundaries.h"
@@ -42,21 +41,6 @@ RegionError CheckIdsAreNew(const engine::Reader& engine, const std::vector<pdpb:
         fmt::format("cannot split: PD gave out region id {} a second time", id.new_region_id()));
   }
   return {};
-}
-
-// `keys` are sorted and inside the region, and so is the result.
-std::vector<std::string> DecodableSplitKeys(const metapb::Region& region,
-                                            const std::vector<std::string>& keys) {
-  const std::string &start = region.start_key(), &end = region.end_key();
-  // No transactional key leads to this region.  PD leaves such regions if they are many and large.
-  if (!InRange(DecodableAfter(start), start, end)) return keys;
-  std::set<std::string> rounded;
-  for (const std::string& key : keys) {
-    std::string near = DecodableBefore(key);
-    if (near <= start) near = DecodableAfter(key);
-    if (InRange(near, start, end)) rounded.insert(std::move(near));
-  }
-  return {rounded.begin(), rounded.end()};
 }
 
 }  // namespace
@@ -118,8 +102,8 @@ void Splitter::OnIds(uint64_t token, absl::StatusOr<std::vector<pdpb::SplitID>> 
 
 RegionError Splitter::RoundKeys(Pending* split) const {
   if (RegionError error = Check(split->header, &split->keys)) return error;
-  split->keys =
-      DecodableSplitKeys(replicas_.Find(split->header.region)->peer->region(), split->keys);
+  const metapb::Region& region = replicas_.Find(split->header.region)->peer->region();
+  split->keys = RoundSplitKeys(region.start_key(), region.end_key(), split->keys);
   split->ids.resize(std::min(split->ids.size(), split->keys.size()));
   if (!split->keys.empty()) return {};
   return RegionError::FromMessage(
