@@ -310,6 +310,7 @@ void Shard::TickAwake(Replica* replica, MonotonicTime now) {
   Peer& peer = *replica->peer;
   peer.Tick(now);
   merger_.TickAwake(replica);
+  split_checker_.TickAwake(replica, now);
   stale_.TickAwake(replica, now);
   dr_.TickAwake(replica, now);
   heartbeats_.RequestIfDue(replica, now);

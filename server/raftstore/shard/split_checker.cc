@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/boundaries.h"
 #include "lib/base/check.h"
 
 namespace tikv::server {
@@ -31,15 +32,27 @@ bool SplitChecker::Tick(MonotonicTime now) {
     quiet.resize(most);
   }
   written.insert(written.end(), quiet.begin(), quiet.end());
-  for (Replica* replica : written) {
-    replica->size.measured_at = now;
-    replica->size.written_bytes = replica->peer->applier().written_bytes();
-    replica->size.written_keys = replica->peer->applier().written_keys();
-    replica->size.stale = false;
-    Measure(replica, /*forced=*/false);
-  }
+  for (Replica* replica : written) Refresh(replica, now);
   context_.metrics->ObserveSince(now, &context_.metrics->event_split_check);
   return true;
+}
+
+void SplitChecker::TickAwake(Replica* replica, MonotonicTime now) {
+  const Replica::Size& size = replica->size;
+  if (!size.inherited || size.checking || !replica->peer->IsLeader()) return;
+  const metapb::Region& region = replica->peer->region();
+  const std::string &start = region.start_key(), &end = region.end_key();
+  if (!start.empty() && !end.empty() && IsDecodable(start) != IsDecodable(end)) {
+    Refresh(replica, now);
+  }
+}
+
+void SplitChecker::Refresh(Replica* replica, MonotonicTime now) {
+  replica->size.measured_at = now;
+  replica->size.written_bytes = replica->peer->applier().written_bytes();
+  replica->size.written_keys = replica->peer->applier().written_keys();
+  replica->size.stale = false;
+  Measure(replica, /*forced=*/false);
 }
 
 // Whether writes may have changed a region's size by an eighth, or by as much as matters.

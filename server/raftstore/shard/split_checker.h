@@ -17,6 +17,9 @@ class SplitChecker {
 
   // True if it has made a pass.
   bool Tick(MonotonicTime now);
+  // Measures a new region next to a raw boundary without waiting for the pass.  PD needs its size
+  // to remove that boundary (pd/schedule/boundary_repair.h), and clients wait for PD meanwhile.
+  void TickAwake(Replica* replica, MonotonicTime now);
   // Splits the region in two whatever its size, unless it is being measured.
   void SplitInHalf(Replica* replica);
   // Has the regions of this shard between these user keys measured again.
@@ -30,6 +33,7 @@ class SplitChecker {
 
  private:
   bool HasChanged(const Replica& replica) const;
+  void Refresh(Replica* replica, MonotonicTime now);
   void Measure(Replica* replica, bool forced);
   void OnMeasured(const SplitCheckResult& result);
 

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "lib/base/boundaries.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/testing/cluster.h"
 
@@ -59,6 +60,23 @@ TEST_F(SizesTest, NoPartReportsAShareOfItsParent) {
     EXPECT_EQ(heartbeat.approximate_keys(), 0U);
     return heartbeat.approximate_size() > 0;
   }));
+}
+
+// Clients wait for the repair of that boundary, and the repair for these sizes.
+TEST_F(SizesTest, NewRegionsNextToARawBoundaryAreMeasuredAtOnce) {
+  Fill(100);
+  ASSERT_TRUE(Reported(1, 100));
+  cluster_.config.split_check_interval = std::chrono::hours(1);
+  const std::string raw = "tenants/a";
+  const auto parts = cluster_.Split({DecodableBefore(raw), raw, DecodableAfter(raw)});
+  ASSERT_EQ(parts.size(), 4U);
+  cluster_.Tick(5);
+  const auto size = [&](size_t part) {
+    return cluster_.at(1).heartbeats[parts[part].id()].approximate_size();
+  };
+  EXPECT_GT(size(1), 0U);
+  EXPECT_GT(size(2), 0U);
+  EXPECT_EQ(size(0), 0U) << "the others wait for the pass";
 }
 
 TEST_F(SizesTest, FollowWhatCompactionsRemove) {
