@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand"
@@ -12,6 +13,7 @@ import (
 	"net/http"
 	"sort"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"e2e/process/cluster"
@@ -335,22 +337,27 @@ func takeProfile(r *rig) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r.t.Cleanup(cancel)
-	go func() { // Again when the question below came first.
-		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-			ask, _ := http.NewRequestWithContext(ctx, "GET", "http://"+r.store.Addrs[1]+profilePath, nil)
-			if reply, err := http.DefaultClient.Do(ask); err == nil {
+	// Two clients keep asking for long profiles, so one is refused once the other has the profiler.
+	// A short probe could take it again and again, and keep the long profile from starting.
+	var refused atomic.Bool
+	for range 2 {
+		go func() {
+			for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+				ask, _ := http.NewRequestWithContext(ctx, "GET", "http://"+r.store.Addrs[1]+profilePath, nil)
+				reply, err := http.DefaultClient.Do(ask)
+				if err != nil {
+					continue
+				}
 				reply.Body.Close()
+				if reply.StatusCode == http.StatusConflict && refused.CompareAndSwap(false, true) {
+					return
+				}
 			}
-		}
-	}()
+		}()
+	}
 	must(r.t, eventually(func() error {
-		reply, err := client.Get("http://" + r.store.Addrs[1] + "/debug/pprof/profile?seconds=1")
-		if err != nil {
-			return err
-		}
-		defer reply.Body.Close()
-		if reply.StatusCode != 409 {
-			return fmt.Errorf("the profiler is free: %s", reply.Status)
+		if !refused.Load() {
+			return errors.New("the profiler is free")
 		}
 		return nil
 	}))
