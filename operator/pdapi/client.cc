@@ -163,11 +163,15 @@ class PictureReader {
  private:
   using Read = std::function<void(const api::Reader&, Picture*)>;
 
-  // Without an answer no store may stop, but everything else can go on.
+  // Without an answer no store may stop and no leader is confirmed, but everything else can go on.
   void TakeStopObstacles() {
-    const absl::Status status =
+    absl::Status status =
         GetIfThere("stores/ok-to-stop?ignore-unreplicated=true", ReadStopObstacles);
+    // That leaves out regions with two voters, which need each other to elect a leader.
+    if (status.ok() && picture_.max_replicas == 2)
+      status = GetIfThere("stores/ok-to-stop", ReadLeaderTrouble);
     if (status.ok()) return;
+    picture_.leader_trouble = tikv::Message(status);
     for (const Store& store : picture_.stores)
       picture_.stop_obstacles[store.id] = tikv::Message(status);
   }

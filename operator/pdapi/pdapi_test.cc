@@ -181,6 +181,28 @@ TEST_F(PdApi, SeesWhatKeepsStoresFromStopping) {
               ElementsAre(testing::Pair(4, "2 regions need this store; in region 7, no quorum")));
 }
 
+TEST_F(PdApi, ConfirmsNoLeadersIfTheStopCheckFails) {
+  pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  EXPECT_EQ(Look(&http_, pd_.url(), absl::Now()).value().leader_trouble, "")
+      << "an older PD, which lacks the route";
+  pd_.Answer("GET stores/ok-to-stop?ignore-unreplicated=true", R"("too many requests")", 503);
+  EXPECT_THAT(Look(&http_, pd_.url(), absl::Now()).value().leader_trouble,
+              HasSubstr("too many requests"));
+}
+
+TEST_F(PdApi, SeesARegionOfTwoVotersWithoutALeader) {
+  pd_.Answer("GET config", R"({"replication": {"max-replicas": 2}})");
+  pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  pd_.Answer("GET stores/ok-to-stop?ignore-unreplicated=true", R"({"stores": [{"id": 4}]})");
+  pd_.Answer("GET stores/ok-to-stop", R"({"stores": [{"id": 4, "count": 1, "regions": [
+      {"id": 7, "reason": "it has no leader that answers"}]}]})");
+  const Picture picture = Look(&http_, pd_.url(), absl::Now()).value();
+  EXPECT_EQ(picture.leader_trouble, "region 7: it has no leader that answers");
+  EXPECT_THAT(picture.stop_obstacles, testing::IsEmpty());
+}
+
 TEST_F(PdApi, RefusesAnAnswerOfAnotherForm) {
   pd_.Answer("GET regions/check/down-peer", "{}");
   for (const char* answer : {"null", "[]", R"({"stores": {}})", R"({"stores": [null]})",
@@ -280,6 +302,18 @@ TEST(StopObstacles, NameWhoeverElseHoldsAReservation) {
   EXPECT_TRUE(picture.stop_obstacles.at(4).ends_with("; " + picture.stop_obstacles.at(5)));
   EXPECT_EQ(picture.stop_obstacles.at(5), "patching has reserved store 5 with ok-to-stop");
   EXPECT_FALSE(picture.stop_obstacles.contains(6));
+  EXPECT_EQ(picture.leader_trouble, "");
+}
+
+TEST(StopObstacles, ShowARegionWithoutALeader) {
+  const api::Json answer = api::Json::parse(R"({"stores": [{"id": 4, "count": 2, "regions": [
+      {"id": 7, "reason": "1 of 3 voters would be left; store 5 is behind"},
+      {"id": 8, "reason": "it has no leader that answers; PD cannot ask store 5: refused"}]}]})");
+  Picture picture;
+  absl::Status error;
+  ReadStopObstacles(api::Reader(answer, "", &error), &picture);
+  EXPECT_EQ(picture.leader_trouble,
+            "region 8: it has no leader that answers; PD cannot ask store 5: refused");
 }
 
 }  // namespace

@@ -114,6 +114,8 @@ struct Picture {
   bool format_about_to_rise = false;       // It is not held, and waits for at most one server.
   // By store: why it may not stop now.  Older PDs do not say.
   std::map<uint64_t, std::string> stop_obstacles;
+  // Why PD, asking the stores, could not confirm that every region has a leader; usually empty.
+  std::string leader_trouble;
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;

@@ -122,7 +122,20 @@ void ReadMaintenance(const Reader& answer, Picture* picture) {
   if (!tasks.empty()) picture->maintenance = {tasks[0].Get("type"), tasks[0].Get("id")};
 }
 
+void ReadLeaderTrouble(const Reader& answer, Picture* picture) {
+  constexpr std::string_view kNoLeader = "it has no leader";  // As PD's StopCheck words it.
+  for (const Reader& store : answer.Items("stores")) {
+    for (const Reader& region : store.Items("regions")) {
+      const std::string reason = region.Get("reason");
+      if (!reason.starts_with(kNoLeader)) continue;
+      picture->leader_trouble = fmt::format("region {}: {}", region.Get<uint64_t>("id"), reason);
+      return;
+    }
+  }
+}
+
 void ReadStopObstacles(const Reader& answer, Picture* picture) {
+  ReadLeaderTrouble(answer, picture);
   std::string reserved;
   for (const Reader& one : answer.Items("reservations")) {
     const std::string holder = one.Get("holder");

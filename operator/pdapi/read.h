@@ -19,6 +19,7 @@ void ReadRegionHealth(const api::Reader& answer, Picture* picture);   // v2: reg
 void ReadPlacement(const api::Reader& answer, Picture* picture);      // config/placement-status
 void ReadRules(const api::Reader& answer, Picture* picture);          // config/placement-rule
 void ReadStopObstacles(const api::Reader& answer, Picture* picture);  // stores/ok-to-stop
+void ReadLeaderTrouble(const api::Reader& answer, Picture* picture);  // stores/ok-to-stop
 void ReadFormat(const api::Reader& answer, Picture* picture);         // cluster/format
 void ReadLogPositions(const api::Reader& answer, Picture* picture);   // backup/status
 void ReadAccess(const api::Reader& answer, Picture* picture);         // access

@@ -189,6 +189,16 @@ Finding IsAvailable(const Pass& pass) {
   if (doubtful && away > (pass.cluster.spec.max_replicas - 1) / 2) {
     return {false, "StoresAway", fmt::format("{} stores are unavailable", away)};
   }
+  // Stores can be up before they reach each other, for example while DNS has their old addresses.
+  // A cluster that serves stays available through a region's election or a change of PD's leader.
+  const api::Condition* before =
+      api::FindCondition(pass.seen.cluster.status.conditions, "Available");
+  if (before == nullptr || before->status != "True") {
+    if (health && health->incomplete)
+      return {false, "WaitingForLeaders", "some regions have not reported to PD"};
+    if (!pass.seen.pd->leader_trouble.empty())
+      return {false, "WaitingForLeaders", pass.seen.pd->leader_trouble};
+  }
   return {true, "Serving", ""};
 }
 

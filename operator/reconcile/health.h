@@ -18,7 +18,7 @@ struct Finding {
 void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, Finding finding,
                   std::vector<api::Condition>* conditions);
 
-// Every region has a majority of its replicas up.
+// Every region has a majority of its replicas up.  To become true, it also needs their leaders.
 Finding IsAvailable(const Pass& pass);
 // Something is amiss that the operator did not cause.  REQUIRES: the members' conditions are set.
 Finding IsDegraded(const Pass& pass);

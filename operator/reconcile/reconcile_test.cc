@@ -380,6 +380,26 @@ std::string ConditionOf(const Observed& seen, const std::string& type) {
   return condition->status + ": " + condition->reason;
 }
 
+TEST(Reconcile, BecomesAvailableOnlyOnceRegionsHaveLeaders) {
+  Observed seen = Settled();
+  seen.pd->leader_trouble = "region 2: it has no leader that answers";
+  seen.pd->health->incomplete = true;
+  EXPECT_EQ(ConditionOf(seen, "Available"), "True: Serving");  // It was available before.
+
+  for (api::Condition& condition : seen.cluster.status.conditions) condition.status = "False";
+  seen.pd->health->incomplete = false;
+  EXPECT_EQ(ConditionOf(seen, "Available"), "False: WaitingForLeaders");
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "False: WaitingForLeaders");
+
+  seen.cluster.status.conditions.clear();  // Created again, on the volumes of a deleted cluster.
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "False: WaitingForLeaders");
+  seen.pd->leader_trouble.clear();
+  seen.pd->health->incomplete = true;
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "False: WaitingForLeaders");
+  seen.pd->health->incomplete = false;
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "True: AsWanted");
+}
+
 TEST(Reconcile, AsksAboutRegionsRatherThanStores) {
   Observed seen = Settled();
   seen.pd->stores[0].state = seen.pd->stores[1].state = "Disconnected";

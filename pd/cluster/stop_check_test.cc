@@ -41,6 +41,7 @@ TEST(StopCheck, FollowsTheLeadersView) {
 }
 
 TEST(StopCheck, TrustsHeartbeatsOnlyOfAnOldStoreThatRuns) {
+  // The operator knows such a region by the words "it has no leader".
   EXPECT_EQ(StopReason("", {3}), "it has no leader that answers");
   StopCheck check;
   check.AddLegacyStore(1);
