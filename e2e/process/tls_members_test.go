@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // tlsCaller is somebody with a certificate.
@@ -147,7 +148,7 @@ func checkProtectedKeys(t *testing.T, c *cluster.Cluster, member, app tlsCaller)
 		put, del := &etcdserverpb.PutRequest{Key: key}, &etcdserverpb.DeleteRangeRequest{Key: key}
 		op := &etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestDeleteRange{RequestDeleteRange: del}}
 		// Lock's and Election's requests have the wire form of these: a key, or a message with one.
-		leaderKey, err := (&etcdserverpb.PutRequest{Value: key}).Marshal()
+		leaderKey, err := proto.Marshal(&etcdserverpb.PutRequest{Value: key})
 		succeed(t, err)
 		for method, request := range map[string]any{
 			"/etcdserverpb.KV/Put":               put,

@@ -1,11 +1,11 @@
 module juicefs
 
-go 1.26
+go 1.27
 
 require (
 	github.com/juicedata/juicefs v1.4.1
-	github.com/sirupsen/logrus v1.9.3
-	golang.org/x/sync v0.20.0
+	github.com/sirupsen/logrus v1.10.3
+	golang.org/x/sync v0.25.0
 )
 
 require (

@@ -1,6 +1,6 @@
 module e2e/k8s/components
 
-go 1.24.0
+go 1.27
 
 replace (
 	k8s.io/api => k8s.io/api v0.34.4
