@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 use messages::*;
 use tokio_stream::StreamExt;
 use tonic::client::Grpc;
-use tonic::codec::{CompressionEncoding, ProstCodec};
+use tonic::codec::CompressionEncoding;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Response, Status, Streaming};
+use tonic_prost::ProstCodec;
 
 const SIZES: [i32; 4] = [31415, 9, 2653, 58979];
 
