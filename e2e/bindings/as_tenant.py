@@ -5,7 +5,7 @@ import sys
 import tikvdb
 
 pd, ca, cert, key, keyspace = sys.argv[1:]
-options = dict(ca=ca, cert=cert or None, key=key or None, keyspace=keyspace, connect_timeout=3)
+options = {"ca": ca, "cert": cert or None, "key": key or None, "keyspace": keyspace, "connect_timeout": 3}
 value = bytes(range(256)) * 8192
 
 

@@ -73,7 +73,7 @@ async def serve(db, request):
         pass
     except tikvdb.Error as error:
         reply["Error"] = repr(error)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 - The test fails on any of them.
         reply["Bug"] = repr(error)
     return reply
 

@@ -10,7 +10,6 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-
 import tikvdb
 from tikvdb import EventKind
 

@@ -12,7 +12,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-
 import tikvdb.testing
 
 ROOT = Path(__file__).parents[2]
@@ -20,19 +19,19 @@ RECIPES = "docs/develop/recipes.md"
 
 
 def blocks(page, language="python"):
-    return re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(), re.M | re.S)
+    return re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture
 def recipes():
     module = types.ModuleType("recipes")
-    exec("".join(blocks(RECIPES)), vars(module))
+    exec("".join(blocks(RECIPES)), vars(module))  # noqa: S102
     return module
 
 
 def test_readme(tikv_cluster, db, capsys):
     (program,) = blocks("README.md")
-    exec(program.replace("127.0.0.1:2379", tikv_cluster.pd), {})
+    exec(program.replace("127.0.0.1:2379", tikv_cluster.pd), {})  # noqa: S102
     assert len(program.splitlines()) <= 10
     assert capsys.readouterr().out == "{b'alice': b'90', b'bob': b'110'}\n"
 
@@ -51,7 +50,7 @@ def test_tutorial(tmp_path):
 def test_type_hints_reach_the_user(tmp_path):
     (tmp_path / "app.py").write_text("".join(blocks(RECIPES)) + "increment(tikvdb.connect(), 'n', 'one')\n")
     found = subprocess.run(
-        [sys.executable, "-m", "mypy", "--strict", "app.py"], cwd=tmp_path, text=True, capture_output=True
+        [sys.executable, "-m", "mypy", "--strict", "app.py"], cwd=tmp_path, text=True, capture_output=True, check=False
     )
     assert '"str"; expected "int"' in found.stdout and "Found 1 error" in found.stdout, found.stdout
 

@@ -4,11 +4,10 @@ import contextlib
 from dataclasses import dataclass, field
 
 import pytest
+import tikvdb
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, rule, run_state_machine_as_test
-
-import tikvdb
 
 SETTINGS = settings(max_examples=100, deadline=None, database=None)
 bounds = st.lists(st.sampled_from(b"\0a\xff"), max_size=2).map(bytes)
@@ -16,14 +15,14 @@ keys = st.lists(st.sampled_from(b"\0a\xff"), min_size=1, max_size=2).map(bytes)
 values = st.binary(max_size=3) | st.just(b"long" * 100)
 scans = st.fixed_dictionaries(
     {},
-    optional=dict(
-        start=bounds,
-        end=bounds,
-        prefix=bounds,
-        limit=st.integers(0, 50),
-        reverse=st.booleans(),
-        keys_only=st.booleans(),
-    ),
+    optional={
+        "start": bounds,
+        "end": bounds,
+        "prefix": bounds,
+        "limit": st.integers(0, 50),
+        "reverse": st.booleans(),
+        "keys_only": st.booleans(),
+    },
 )
 MANY = {b"a%02d" % i: b"" for i in range(40)}  # More than a first page.
 

@@ -9,12 +9,11 @@ import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-
 import tikvdb
 
 pd, ca, cert, key, keyspace, folder = sys.argv[1:]
 os.chdir(folder)
-options = dict(ca=ca, cert=cert, key=key, keyspace=keyspace)
+options = {"ca": ca, "cert": cert, "key": key, "keyspace": keyspace}
 
 with pytest.raises(tikvdb.UnavailableError, match="may require TLS"):
     tikvdb.connect(pd, connect_timeout=2)

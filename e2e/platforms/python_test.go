@@ -60,9 +60,9 @@ func TestPythonWheelInABareRoot(t *testing.T) {
 	program, check := readmeProgram(t)
 	run(t, "cp", wheels[0], r.path("root"))
 	require.NoError(t, os.WriteFile(r.path("root/program.py"), []byte(program), 0o644))
-	for _, version := range []string{"3.10", "3.11", "3.12", "3.13", "3.14"} {
-		prefix := "/opt/" + version
-		run(t, "micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix", r.path(prefix), "python="+version, "pip")
-		check(r.sh("root", fmt.Sprintf("%[1]s -m pip install --quiet --no-index ./*.whl; %[1]s program.py", prefix+"/bin/python")))
-	}
+	run(t, "micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix", r.path("opt/python"), "python=3.15", "pip")
+	// Without conda-forge's libstdc++, the wheel meets Debian's older one.
+	check(r.sh("root", `rm -f /opt/python/lib/libstdc++*
+		/opt/python/bin/python -m pip install --quiet --no-index ./*.whl
+		/opt/python/bin/python program.py`))
 }

@@ -77,7 +77,8 @@ USERS = {
     "server/raftstore/": ("server/control/", "server/node/"),
     "server/coprocessor/": ("server/service/", "server/config/", "server/node/"),
     "server/storage/": tuple(
-        f"server/{name}/" for name in "backup cdc config control coprocessor importer metrics node resolved_ts service".split()
+        f"server/{name}/"
+        for name in ("backup", "cdc", "config", "control", "coprocessor", "importer", "metrics", "node", "resolved_ts", "service")
     ),
 }
 PLACE = {

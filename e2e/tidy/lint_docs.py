@@ -15,7 +15,7 @@ from urllib.parse import unquote
 
 from lint_common import ROOT, python_tools, tracked_files
 
-MKDOCS = ["mkdocs==1.6.1", "pymdown-extensions==14.1"]
+MKDOCS = ["mkdocs==1.6.1", "pymdown-extensions==14.1.1"]
 FENCED_BLOCK = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 CODE_SPAN = re.compile(r"`[^`\n]*`")
 HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)

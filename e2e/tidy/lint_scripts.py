@@ -16,9 +16,9 @@ from pathlib import Path
 
 from lint_common import CACHE, ROOT, python_tools, tracked_files
 
-STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.7.0"
-ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.7"
-PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2", "pytest==8.4.2", "cython-lint==0.16.7", "cython==3.1.4"]
+STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2"
+ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
+PYTHON_TOOLS = ["ruff==0.17.8", "mypy==2.5.0", "pytest==9.2.0", "cython-lint==0.22.1", "cython==3.3.2"]
 JAVASCRIPT_TOOLS = ROOT / "e2e/tidy/javascript"
 LANGUAGES = {".go": "go", ".py": "python", ".pyi": "python", ".pyx": "cython", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
 
@@ -53,7 +53,7 @@ def javascript_tools() -> Path:
     if not (folder / "installed").exists():
         print("installing ESLint and TypeScript ...", flush=True)
         shutil.copytree(JAVASCRIPT_TOOLS, folder, dirs_exist_ok=True)
-        options = ["--include=dev", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
+        options = ["--include=dev", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
         subprocess.run(["npm", "ci", *options], cwd=folder, check=True)
         (folder / "installed").touch()
     return folder

@@ -1,7 +1,5 @@
 """The API for threads."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect
@@ -10,10 +8,10 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, Self, Unpack, overload
 
 from tikvdb import _native
-from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Key, Retries, flatten, range_to_delete
+from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Retries, flatten, range_to_delete
 from tikvdb._pager import Pager
 from tikvdb._types import (
     ClientOptions,
@@ -27,12 +25,6 @@ from tikvdb._types import (
     WatchOptions,
 )
 from tikvdb.errors import ClosedError, Error, RetryableError
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 def connect(pd: Endpoints = DEFAULT_PD, **options: Unpack[ClientOptions]) -> Client:
@@ -192,7 +184,7 @@ class Client(_Closing):
         """Begins a transaction, which is not retried. See TransactionOptions."""
         return Transaction(self._client.transaction(**options).result(), options)
 
-    def run(self, function: Callable[[Transaction], T], **options: Unpack[TransactionOptions]) -> T:
+    def run[T](self, function: Callable[[Transaction], T], **options: Unpack[TransactionOptions]) -> T:
         """Calls `function` in a new transaction, commits, and returns its result.
 
         After a RetryableError it starts over, until `timeout` or for a minute. The function must
@@ -233,7 +225,7 @@ class RawClient(_Closing, _Reads):
         """Sets a key. It expires after `ttl` seconds, on stores with storage.enable-ttl."""
         self._client.put(key, value, ttl, timeout).result()
 
-    def put_many(
+    def put_many[Key: Data](
         self,
         pairs: Mapping[Key, Data] | Iterable[tuple[Data, Data]],
         *,
@@ -277,15 +269,14 @@ class RawClient(_Closing, _Reads):
         return Watch(self._client.watch_raw((start, end, prefix)).result())
 
 
-if TYPE_CHECKING:
-    _Body = Callable[Concatenate[Transaction, P], T]
-    _Decorated = Callable[Concatenate[Client | Transaction, P], T]
+type _Body[**P, T] = Callable[Concatenate[Transaction, P], T]
+type _Decorated[**P, T] = Callable[Concatenate[Client | Transaction, P], T]
 
 
 @overload
-def transactional(function: _Body[P, T], /) -> _Decorated[P, T]: ...
+def transactional[**P, T](function: _Body[P, T], /) -> _Decorated[P, T]: ...
 @overload
-def transactional(**options: Unpack[TransactionOptions]) -> Callable[[_Body[P, T]], _Decorated[P, T]]: ...
+def transactional[**P, T](**options: Unpack[TransactionOptions]) -> Callable[[_Body[P, T]], _Decorated[P, T]]: ...
 def transactional(function: Any = None, /, **options: Unpack[TransactionOptions]) -> Any:
     """Decorates a function whose first argument is a Transaction.
 

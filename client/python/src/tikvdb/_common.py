@@ -1,7 +1,5 @@
 """All logic of the two APIs that does not wait."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import random
@@ -9,7 +7,7 @@ import time
 import weakref
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import NoReturn, TypeVar
+from typing import ClassVar, NoReturn
 
 from tikvdb import _native
 from tikvdb._pager import Pager
@@ -17,7 +15,6 @@ from tikvdb._types import Data, TransactionOptions
 from tikvdb.errors import DeadlineExceededError, Error, InvalidArgumentError, RetryableError
 
 DEFAULT_PD = "127.0.0.1:2379"
-Key = TypeVar("Key", bound=Data)
 
 
 class Retries:
@@ -127,7 +124,7 @@ class BaseClient:
     """Remembers the open clients, so that their commits can finish when the program exits."""
 
     _DRAIN_MS = 3000  # Locks that stay longer are resolved by whoever meets them.
-    _open: weakref.WeakSet[BaseClient] = weakref.WeakSet()
+    _open: ClassVar[weakref.WeakSet[BaseClient]] = weakref.WeakSet()
 
     def __init__(self, native: _native.Client) -> None:
         self._client = native
@@ -154,7 +151,7 @@ def _drain_clients() -> None:
             client._client.drain(1000).result()
 
 
-def flatten(pairs: Mapping[Key, Data] | Iterable[tuple[Data, Data]]) -> Iterator[Data]:
+def flatten[Key: Data](pairs: Mapping[Key, Data] | Iterable[tuple[Data, Data]]) -> Iterator[Data]:
     for pair in pairs.items() if isinstance(pairs, Mapping) else pairs:
         if isinstance(pair, str):
             raise TypeError("expected a mapping, or pairs of a key and a value")

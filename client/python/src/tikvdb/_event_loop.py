@@ -1,18 +1,16 @@
 """Awaits the library's futures. Its thread never takes the GIL: it makes a descriptor readable."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import weakref
 from collections.abc import Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
-from typing import Any, TypeVar
+from types import TracebackType
+from typing import Any
 
 from tikvdb import _native
 
-T = TypeVar("T")
-Resource = TypeVar("Resource", bound=AbstractAsyncContextManager[Any, None])
+type Resource = AbstractAsyncContextManager[Any, None]
 
 
 class _Poller:
@@ -25,7 +23,7 @@ class _Poller:
         self._waiters: dict[int, asyncio.Future[None]] = {}
         loop.add_reader(self._queue.fileno(), self._wake)
 
-    def add(self, future: _native.Future[T]) -> asyncio.Future[None]:
+    def add(self, future: _native.Future[object]) -> asyncio.Future[None]:
         tag = next(self._tags)
         self._queue.add(future, tag)
         waiter = self._waiters[tag] = self._loop.create_future()
@@ -41,7 +39,7 @@ class _Poller:
 _pollers: weakref.WeakValueDictionary[int, _Poller] = weakref.WeakValueDictionary()  # By the id of the loop.
 
 
-def when_ready(future: _native.Future[T]) -> asyncio.Future[None]:
+def when_ready(future: _native.Future[object]) -> asyncio.Future[None]:
     """At most once for a future. Cancelling the result leaves the call alone."""
     loop = asyncio.get_running_loop()
     poller = _pollers.get(id(loop))
@@ -50,7 +48,7 @@ def when_ready(future: _native.Future[T]) -> asyncio.Future[None]:
     return poller.add(future)
 
 
-async def finished(future: _native.Future[T]) -> _native.Future[T]:
+async def finished[T](future: _native.Future[T]) -> _native.Future[T]:
     """Cancelling the task cancels the call."""
     try:
         await when_ready(future)
@@ -60,14 +58,14 @@ async def finished(future: _native.Future[T]) -> _native.Future[T]:
     return future
 
 
-async def result_of(future: _native.Future[T]) -> T:
+async def result_of[T](future: _native.Future[T]) -> T:
     return (await finished(future)).result()
 
 
-class Opening(Coroutine[Any, Any, Resource]):
+class Opening[R: Resource](Coroutine[Any, Any, R]):
     """A coroutine that can also stand in `async with`, which then closes its result."""
 
-    def __init__(self, coroutine: Coroutine[Any, Any, Resource]) -> None:
+    def __init__(self, coroutine: Coroutine[Any, Any, R]) -> None:
         self._coroutine = coroutine
 
     def send(self, value: Any) -> Any:
@@ -79,12 +77,14 @@ class Opening(Coroutine[Any, Any, Resource]):
     def close(self) -> None:
         self._coroutine.close()
 
-    def __await__(self) -> Generator[Any, None, Resource]:
+    def __await__(self) -> Generator[Any, None, R]:
         return self._coroutine.__await__()
 
-    async def __aenter__(self) -> Resource:
+    async def __aenter__(self) -> R:
         self._resource = await self._coroutine
         return self._resource
 
-    async def __aexit__(self, *error: Any) -> None:
-        await self._resource.__aexit__(*error)
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._resource.__aexit__(kind, error, traceback)

@@ -1,13 +1,10 @@
 from collections.abc import Callable, Iterable, Iterator
-from typing import Generic, TypeVar
-
-from typing_extensions import Unpack
+from typing import Unpack
 
 from tikvdb._types import ClientOptions, Data, Endpoints, Event, Pair, Swap, TransactionOptions, WatchOptions
 
-_T = TypeVar("_T", covariant=True)
-_Bounds = tuple[Data, Data, Data]  # Start, end and prefix.
-_Seconds = float | None
+type _Bounds = tuple[Data, Data, Data]  # Start, end and prefix.
+type _Seconds = float | None
 
 VERSION: str
 
@@ -15,9 +12,9 @@ def to_bytes(data: Data) -> bytes: ...
 def checked_timestamp(number: int) -> int: ...
 def connect(raw: bool, pd: Endpoints, /, **options: Unpack[ClientOptions]) -> Future[Client]: ...
 
-class Future(Generic[_T]):
+class Future[T]:
     def poll(self, wait_ms: int) -> bool: ...
-    def result(self) -> _T: ...
+    def result(self) -> T: ...
     def cancel(self) -> None: ...
 
 class Queue:

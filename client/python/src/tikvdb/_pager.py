@@ -1,7 +1,5 @@
 """The state of a scan, for both APIs."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ A client is not tied to an event loop. Cancelling a task cancels its call, and r
 transaction. A commit that is cancelled may still take effect.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools
@@ -13,10 +11,10 @@ import inspect
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, Self, Unpack, overload
 
 from tikvdb import _native
-from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Key, Retries, flatten, range_to_delete
+from tikvdb._common import DEFAULT_PD, BaseClient, BaseReader, BaseTransaction, Retries, flatten, range_to_delete
 from tikvdb._event_loop import Opening, Resource, finished, result_of, when_ready
 from tikvdb._pager import Pager
 from tikvdb._types import (
@@ -32,17 +30,11 @@ from tikvdb._types import (
 )
 from tikvdb.errors import ClosedError, Error, InvalidStateError, RetryableError
 
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
 __all__ = ["Client", "RawClient", "Snapshot", "Transaction", "Watch", "connect", "connect_raw", "transactional"]
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
-
-def _open(future: _native.Future[T], wrap: Callable[..., Resource], *args: object) -> Opening[Resource]:
-    async def opened() -> Resource:
+def _open[R: Resource](future: _native.Future[object], wrap: Callable[..., R], *args: object) -> Opening[R]:
+    async def opened() -> R:
         return wrap(await result_of(future), *args)
 
     return Opening(opened())
@@ -52,7 +44,7 @@ def _retryable_cause(error: Exception) -> RetryableError | None:
     """Looks into the ExceptionGroup of a TaskGroup, which is retryable if all its members are."""
     if isinstance(error, RetryableError):
         return error
-    members = getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()  # New in 3.11.
+    members = error.exceptions if isinstance(error, ExceptionGroup) else ()
     causes = [_retryable_cause(member) for member in members]
     return causes[0] if causes and all(causes) else None
 
@@ -227,7 +219,7 @@ class Client(_Closing):
         """Begins a transaction, which is not retried. Use it with `async with` or `await`."""
         return _open(self._client.transaction(**options), Transaction, options)
 
-    async def run(self, function: Callable[[Transaction], Awaitable[T]], **options: Unpack[TransactionOptions]) -> T:
+    async def run[T](self, function: Callable[[Transaction], Awaitable[T]], **options: Unpack[TransactionOptions]) -> T:
         """Awaits `function` in a new transaction and commits. After a RetryableError it starts over."""
         retries = Retries(options)
         while True:
@@ -259,7 +251,7 @@ class RawClient(_Closing, _Reads):
         """Sets a key. It expires after `ttl` seconds, on stores with storage.enable-ttl."""
         await result_of(self._client.put(key, value, ttl, timeout))
 
-    async def put_many(
+    async def put_many[Key: Data](
         self,
         pairs: Mapping[Key, Data] | Iterable[tuple[Data, Data]],
         *,
@@ -303,15 +295,14 @@ class RawClient(_Closing, _Reads):
         return _open(self._client.watch_raw((start, end, prefix)), Watch)
 
 
-if TYPE_CHECKING:
-    _Body = Callable[Concatenate[Transaction, P], Awaitable[T]]
-    _Decorated = Callable[Concatenate[Client | Transaction, P], Coroutine[Any, Any, T]]
+type _Body[**P, T] = Callable[Concatenate[Transaction, P], Awaitable[T]]
+type _Decorated[**P, T] = Callable[Concatenate[Client | Transaction, P], Coroutine[Any, Any, T]]
 
 
 @overload
-def transactional(function: _Body[P, T], /) -> _Decorated[P, T]: ...
+def transactional[**P, T](function: _Body[P, T], /) -> _Decorated[P, T]: ...
 @overload
-def transactional(**options: Unpack[TransactionOptions]) -> Callable[[_Body[P, T]], _Decorated[P, T]]: ...
+def transactional[**P, T](**options: Unpack[TransactionOptions]) -> Callable[[_Body[P, T]], _Decorated[P, T]]: ...
 def transactional(function: Any = None, /, **options: Unpack[TransactionOptions]) -> Any:
     """As `tikvdb.transactional`, for a coroutine function."""
     if function is None:

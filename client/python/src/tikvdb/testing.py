@@ -1,7 +1,5 @@
 """A real cluster for tests, on free ports and in a temporary folder."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import random
@@ -11,6 +9,7 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
+from typing import Self
 
 
 class Cluster:
@@ -56,7 +55,7 @@ class Cluster:
         """Stops the servers and deletes their data."""
         self._cleanup.close()
 
-    def __enter__(self) -> Cluster:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
