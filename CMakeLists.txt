@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS VERSION release)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS VERSION)
 project(tikv VERSION ${release} LANGUAGES C CXX)
@@ -18,6 +18,7 @@ if(TIKV_CLIENT_ONLY)
   return()
 endif()
 
+include(Runtime)
 enable_testing()
 
 # One folder, one target.  Order is free: dependencies are named in each folder.

@@ -5,13 +5,18 @@
 # deploy/images decides which files an image has.  For `make images`, it also carries out the `FROM scratch`
 # stages below without a container engine, so they may use only the instructions that it knows.
 ARG BASE_IMAGE=docker.io/library/debian:12
+ARG MICROMAMBA_IMAGE=docker.io/mambaorg/micromamba:2
 # For the images' label, which cannot be read from the file VERSION.
 ARG VERSION=0.3.0
+
+FROM ${MICROMAMBA_IMAGE} AS micromamba
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src
 # Packages come first, so that a change of the sources does not install them again.
-COPY e2e/setup/install-packages e2e/setup/
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY e2e/setup/install-compiler e2e/setup/install-packages e2e/setup/
+RUN e2e/setup/install-compiler
 COPY deps.txt ./
 COPY operator/deps.txt operator/
 COPY deploy/packages.txt deploy/

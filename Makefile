@@ -85,7 +85,7 @@ canary: ARGS = "raft: votes for a shorter log"
 canary: mutants  ## check that the simulator finds one injected bug
 
 fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARGET='name ...': those)
-	@$(INSTALL) clang libclang-rt-dev
+	@$(INSTALL) clang-22 libclang-rt-22-dev
 	@$(call compile,asan,$(if $(TARGET),$(TARGET:%=fuzz_%) $(TARGET:%=fuzz_%_replay),fuzzers))
 	@e2e/fuzz/run build/asan $(or $(FUZZ_SECONDS),$$(($(or $(MINUTES),10) * 60))) $(TARGET)
 
@@ -118,9 +118,7 @@ chaos: test-deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SC
 	  $(if $(WITH_PYTHON),--load txn --python "$$(e2e/bindings/environment) e2e/bindings/chaos_client.py") $(ARGS)
 
 lint: test-deps  ## check formatting and repository rules, and run the linters
-	@$(INSTALL) clang-format clang-tidy python3 python3-venv shellcheck
-# Debian's npm conflicts with Node.js packages that bring their own.
-	@command -v npm >/dev/null || $(INSTALL) npm
+	@$(INSTALL) clang-format clang-tidy-22 python3 python3-venv shellcheck
 	@$(TOOLS) && e2e/tidy/check
 
 fmt:  ## format the C++ sources in place

@@ -1,9 +1,12 @@
 # The toolchain of the preset `arm64`, which cross-compiles on x86-64.  arm64-packages.txt lists what it needs.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(TIKV_CROSS_PREFIX aarch64-linux-gnu-)
-set(CMAKE_C_COMPILER ${TIKV_CROSS_PREFIX}gcc)
-set(CMAKE_CXX_COMPILER ${TIKV_CROSS_PREFIX}g++)
+
+# Debian's cross compiler is too old.
+execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../e2e/setup/conda-program
+  gcc-arm64 aarch64-conda-linux-gnu-g++ gxx_impl_linux-aarch64>=15
+  OUTPUT_VARIABLE CMAKE_CXX_COMPILER OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+string(REGEX REPLACE "g\\+\\+$" gcc CMAKE_C_COMPILER ${CMAKE_CXX_COMPILER})
 
 execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../e2e/setup/arm64-root
   OUTPUT_VARIABLE CMAKE_SYSROOT OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

@@ -4,6 +4,7 @@
 include(GNUInstallDirs)
 set(programs tikv-server pd-server tikv-ctl)
 install(TARGETS ${programs} COMPONENT programs)
+install(FILES ${TIKV_RUNTIME} DESTINATION ${TIKV_RUNTIME_DIR} COMPONENT programs)
 if(TIKV_OPERATOR)
   install(TARGETS kubectl-tikv COMPONENT programs OPTIONAL)
 endif()

@@ -17,7 +17,7 @@ endif()
 include(${CMAKE_CURRENT_LIST_DIR}/RocksDBDownload.cmake)
 
 set(settings
-  -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=${TIKV_CROSS_PREFIX}g++ -DCMAKE_C_COMPILER=${TIKV_CROSS_PREFIX}gcc
+  -DCMAKE_BUILD_TYPE=Release
   -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40  # reads the same headers less often
   -DUSE_RTTI=ON -DPORTABLE=ON -DFAIL_ON_WARNINGS=OFF -DROCKSDB_BUILD_SHARED=OFF -DCCACHE_FOUND=OFF
   -DWITH_SNAPPY=ON -DWITH_LZ4=ON -DWITH_ZSTD=ON -DWITH_ZLIB=ON -DWITH_BZ2=ON -DWITH_GFLAGS=OFF -DWITH_LIBURING=OFF
@@ -27,7 +27,8 @@ if(CMAKE_CROSSCOMPILING)
   list(APPEND settings -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=${CMAKE_SYSTEM_PROCESSOR}
     -DCMAKE_SYSROOT=${CMAKE_SYSROOT})
 endif()
-set(flags "-DNDEBUG -w -fsigned-char ${TIKV_GCC_HEAP_FLAG}")
+# Some of its headers use fixed-width integers without including their definitions.
+set(flags "-DNDEBUG -w -fsigned-char -include stdint.h ${TIKV_GCC_HEAP_FLAG}")
 if(TIKV_SANITIZE STREQUAL "thread")
   # RocksDB's threads call our filters, listeners, file system and memtable, so TSan must see how they synchronise.
   string(APPEND flags " -O1 -fsanitize=thread")
@@ -42,12 +43,13 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
 endif()
 
 # The library is kept under a hash of everything that it is made from.
-execute_process(COMMAND ${TIKV_CROSS_PREFIX}g++ -dumpfullversion OUTPUT_VARIABLE compiler)
+execute_process(COMMAND ${TIKV_GXX} -dumpfullversion OUTPUT_VARIABLE compiler)
 file(SHA256 ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake selection)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake)
 string(SHA256 key "${sha256};${selection};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
 string(SUBSTRING ${key} 0 16 key)
 set(library ${cache}/${key}/librocksdb.a)
+list(APPEND settings -DCMAKE_CXX_COMPILER=${TIKV_GXX} -DCMAKE_C_COMPILER=${CMAKE_C_COMPILER})  # Their paths do not matter.
 if(TIKV_PGO)
   # Both stages build in one folder, where the profile lies beside the objects.
   set(library ${CMAKE_BINARY_DIR}/rocksdb-${key}/librocksdb.a)

@@ -1,8 +1,25 @@
 # Compiler, linker and sanitizer settings of the whole tree.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)
-  message(FATAL_ERROR "The build needs g++ 12, and this is ${CMAKE_CXX_COMPILER_VERSION}")
+set(oldest_gcc 16)
+if(CMAKE_CROSSCOMPILING)
+  set(oldest_gcc 15)  # Not every mirror of conda-forge has a newer cross compiler.
 endif()
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_gcc)
+  message(FATAL_ERROR "The build needs g++ ${oldest_gcc}, and this is ${CMAKE_CXX_COMPILER_VERSION}; see docs/start/platforms.md")
+endif()
+
+# The g++ that compiles RocksDB, and whose standard library everything uses.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(TIKV_GXX ${CMAKE_CXX_COMPILER})
+else()
+  set(TIKV_GXX g++)
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  add_compile_options(--gcc-install-dir=${gcc_folder})  # By itself, clang takes the system's, which may be older.
+  add_link_options(--gcc-install-dir=${gcc_folder})
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -106,6 +123,7 @@ if(TIKV_FUZZ)
 endif()
 add_compile_options(-Wall -Wextra -Werror=format-security -Wno-unused-parameter -Wno-missing-field-initializers
                     -fno-semantic-interposition)
+add_compile_options(-Wno-cpp)  # Debian 12's Abseil includes <ciso646>, which has a #warning.
 if(TIKV_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The added checks hide from the compiler what its flow analysis needs; the release build warns.
   add_compile_options(-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-restrict)

@@ -9,5 +9,8 @@ endif()
 target_compile_definitions(libtikv PRIVATE TIKV_RELEASE="${PROJECT_VERSION}")
 target_include_directories(libtikv INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(libtikv PRIVATE client absl::flat_hash_set)
+if(NOT TIKV_SANITIZE)  # A process that loads the library may have an older libstdc++ already.
+  target_link_options(libtikv PRIVATE -static-libstdc++)
+endif()
 # nodelete: threads that look up names may outlive a dlclose.
 target_link_options(libtikv PRIVATE LINKER:--version-script=${exports} LINKER:-z,nodelete LINKER:--gc-sections)

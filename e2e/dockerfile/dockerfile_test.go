@@ -1,5 +1,5 @@
-// Package dockerfile builds the Dockerfile with Podman on a bare Debian root, and runs Compose.  It needs root and
-// packages.txt.  The build compiles everything unless -caches is given.
+// Package dockerfile builds the Dockerfile with Podman on a bare Debian root, and runs Compose.  It needs root,
+// micromamba and packages.txt.  The build compiles everything unless -caches is given.
 package dockerfile
 
 import (
@@ -28,8 +28,10 @@ func TestDockerfile(t *testing.T) {
 	image := func(name string) string { return registry + "/" + name + ":" + version }
 	isolatePodman(t)
 	sh(t, `podman import --quiet "$(e2e/setup/debian-root bookworm)" localhost/bare-debian`)
+	sh(t, `tar --create --dereference --transform 's,.*,bin/micromamba,' "$(command -v micromamba)" |
+		podman import --quiet - localhost/micromamba`)
 
-	flags := "--network=host --pull=never --build-arg=BASE_IMAGE=localhost/bare-debian"
+	flags := "--network=host --pull=never --build-arg=BASE_IMAGE=localhost/bare-debian --build-arg=MICROMAMBA_IMAGE=localhost/micromamba"
 	if *caches != "" {
 		for _, name := range []string{"ccache", "tikv-cpp"} {
 			flags += fmt.Sprintf(" --volume=%s:/root/.cache/%s", filepath.Join(*caches, name), name)

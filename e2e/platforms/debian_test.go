@@ -37,7 +37,8 @@ func TestDebianPackages(t *testing.T) {
 	files := t.TempDir()
 	run(t, "env", "-C", filepath.Dir(*bin), "cpack", "-B", files)
 	run(t, "rm", "-r", files+"/_CPack_Packages")
-	run(t, "cp", "-r", *bin+"/pd-server", *bin+"/tikv-server", *bin+"/tikv-ctl", checkout+"/deploy/systemd", files)
+	run(t, "cp", "-r", *bin+"/pd-server", *bin+"/tikv-server", *bin+"/tikv-ctl", *bin+"/../lib/tikv-cpp/libstdc++.so.6",
+		checkout+"/deploy/systemd", files)
 	for name, install := range map[string]string{
 		"Deb":     commands(t, guide, "## From the .deb", "\n## ") + "kubectl-tikv --version",
 		"Tarball": commands(t, guide, "## From the tarball", "\n## ") + "kubectl-tikv --version",
@@ -66,6 +67,8 @@ func newcomer(t *testing.T, suite string) bareRoot {
 		run(t, "cp", "-a", run(t, "ccache", "--get-config", "cache_dir"), cache+"/ccache")
 	}
 	r.sh("root", "chown -R user: /home/user")
+	run(t, "sh", "-c", `cp "$(command -v micromamba)" "$0"`, r.path("usr/local/bin"))
+	r.sh("user", "cd tikv\n"+commands(t, "docs/start/platforms.md", "## The compiler", "\n## "))
 
 	r.sh("user", "cd tikv; time make programs") // The first half of `make run`, which needs the network.
 	r.checkPutAndGet("user", "cd tikv; make run", "cd tikv\n"+commands(t, "README.md", "In another terminal:", "If you kill"))

@@ -21,25 +21,25 @@ func attempt(env []string, argv ...string) (string, error) {
 	return string(out), err
 }
 
-// Stand-ins for apt play a system that has none of the packages yet.
+// Stand-ins for apt and the tools play a system that has none of the packages yet.
 func TestSystemsAreJudgedByTheirTools(t *testing.T) {
-	const advice = `.*Dockerfile.*SKIP_DEPS=1\.\n`
 	for name, c := range map[string]struct{ cmake, compiler, refusal string }{
-		"Ubuntu 24.04":  {"3.28.3-1build7", "4:13.2.0-7ubuntu1", ""},
-		"Ubuntu 22.04":  {"3.22.1-1ubuntu1", "4:11.2.0-1ubuntu1", "cmake 3.25"},
-		"a newer CMake": {"3.31.0", "4:11.2.0-1ubuntu1", `g\+\+ 12`},
+		"new tools":     {"cmake version 4.4.4", "g++ (GCC) 16.2.1 20261104 (Red Hat 16.2.1-1)", ""},
+		"Debian 12":     {"cmake version 3.25.1", "g++ (Debian 12.2.0-14+deb12u1) 12.2.0", `cmake 4\.4 and this system has 3\.25\.1`},
+		"a newer CMake": {"cmake version 4.5.2", "g++ (Debian 14.2.0-19) 14.2.0", `g\+\+ 16 and this system has 14\.2\.0`},
+		"no compiler":   {"cmake version 4.4.4", "", `g\+\+ 16 and this system has none`},
 	} {
 		dir := t.TempDir()
 		for program, script := range map[string]string{"apt-get": "true", "dpkg-query": "false", "id": "echo 0",
-			"apt-cache": fmt.Sprintf(`[ "$2" = cmake ] && echo Candidate: %s || echo Candidate: %s`, c.cmake, c.compiler)} {
+			"cmake": fmt.Sprintf("echo %q", c.cmake), "g++": fmt.Sprintf("echo %q", c.compiler)} {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script), 0o755))
 		}
-		env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "SKIP_DEPS=", "MAKEFLAGS="}
+		env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "SKIP_DEPS=", "MAKEFLAGS=", "CXX="}
 		if c.refusal != "" {
 			for _, target := range []string{"run", "test"} {
 				out, err := attempt(env, "make", "-s", "-C", checkout, target)
 				require.Error(t, err, name)
-				require.Regexp(t, "^A native build needs "+c.refusal+advice+"make.*Error 1\n$", out)
+				require.Regexp(t, "^A native build needs "+c.refusal+".*install-compiler.*\nmake.*Error 1\n$", out)
 			}
 			env = append(env, "SKIP_DEPS=1")
 		}
@@ -48,7 +48,7 @@ func TestSystemsAreJudgedByTheirTools(t *testing.T) {
 	}
 	out, err := attempt([]string{"PATH=" + t.TempDir(), "SKIP_DEPS="}, "bash", checkout+"/e2e/setup/install-packages", "cmake")
 	require.Error(t, err)
-	require.Regexp(t, "apt-get, which this system lacks"+advice, out)
+	require.Regexp(t, `apt-get, which this system lacks.*Dockerfile.*SKIP_DEPS=1\.\n`, out)
 }
 
 func TestRocksDBOrigins(t *testing.T) {

@@ -42,6 +42,9 @@ func checkInstalled(t *testing.T, prefix string) {
 	checkLibraries(t, prefix, fmt.Sprintf("127.0.0.1:%d", port))
 	p.interrupt(t)
 
+	// Neither may depend on the system's libstdc++ being as new as the compiler's.
+	require.Contains(t, mustRun(t, prefix, "ldd", "bin/tikv-server"), "/lib/tikv-cpp/libstdc++.so.6")
+	require.NotContains(t, mustRun(t, prefix, "readelf", "--dynamic", "lib/libtikv.so"), "libstdc++")
 	checkHardened(t, *bin, "tikv-server", "pd-server", "tikv-ctl", "kubectl-tikv", "../lib/libtikv.so")
 	version, err := os.ReadFile("../../VERSION")
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ const (
 
 var (
 	servers = []string{"tikv-server", "pd-server", "tikv-ctl", "tikv_fault"}
-	clang   = []string{"clang", "libclang-rt-dev", "python3"}
+	clang   = []string{"clang-22", "libclang-rt-22-dev", "python3"}
 	words   = strings.Fields
 )
 
@@ -301,7 +301,7 @@ func libraryPreset() string {
 	return "client"
 }
 
-var clientPackages = words("curl default-jdk-headless maven python3 python3-pip python3-venv")
+var clientPackages = words("curl python3.11-venv")
 
 func tenantClients(name, run string) Suite {
 	return Suite{Name: name, Packages: "interop", Run: run, Exec: withRust, Args: bin + `-go-bin="$GO_BIN" -test.parallel=16`, Load: Core}
@@ -358,7 +358,7 @@ var clientGroups = []Group{{
 		{Name: "tenant", Packages: "bindings", Args: bin},
 	},
 }, {
-	Name: "python-install", About: "each way to install the Python package; needs root, and micromamba for five Pythons", Minutes: 5, ColdMinutes: 5,
+	Name: "python-install", About: "each way to install the Python package; needs root, and micromamba", Minutes: 5, ColdMinutes: 5,
 	Targets: serversAnd("libtikv"), Prepare: []string{"make -s wheel"},
 	Suites: []Suite{{Name: "install", Packages: "platforms", Run: "TestPython", Args: bin, Load: Alone, Timeout: 2 * defaultTimeout}},
 }, {

@@ -65,7 +65,7 @@ func longGroups() []Group {
 		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},
 	}, {
 		Name: "latency", About: "goals for latency and goodput under overload, attacks and restarts; needs an idle machine", Minutes: 20, ColdMinutes: 1,
-		Debian: words("default-jdk-headless etcd-client maven python3"), Targets: servers,
+		Debian: words("etcd-client python3"), Targets: servers,
 		Suites: []Suite{
 			{Name: "overload", Packages: "overload", Run: "TestStore|TestPD|TestSlowReaders", Args: bin + "-measure", Load: Alone},
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=10 SEED=20 QUIET_US=10000", Args: bin, Load: Alone},

@@ -98,6 +98,7 @@ def main():
         folder.mkdir()
         for program in ["pd-server", "tikv-server", "tikv-ctl"]:
             shutil.copy(args.bin / program, folder)
+        shutil.copy(args.bin / "../lib/tikv-cpp/libstdc++.so.6", folder)
         shutil.copy(os.environ["PROMETHEUS"] + "/promtool", folder)
         for part in ["systemd", "alerts"]:
             shutil.copytree(ROOT / "deploy" / part, folder / part)

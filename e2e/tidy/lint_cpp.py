@@ -19,6 +19,7 @@ from pathlib import Path
 
 from lint_common import CACHE, ROOT, git_paths, tracked_files
 
+CLANG_TIDY = "clang-tidy-22"
 PASSED = CACHE / "clang-tidy"
 BUILD = ROOT / "build/debug"  # This preset has a command for each source.
 # The analyzer's default budget per function, 225,000 nodes, is spent on the macros of every test.
@@ -37,7 +38,7 @@ def changed_files() -> list[Path]:
 def scan(path: Path) -> tuple[str, list[Path]]:
     """A file's digest, and the files of this tree that it includes.  A .proto stands for its generated header."""
     text = (ROOT / path).read_text()
-    names = [name.replace(".pb.h", ".proto") for name in re.findall(r'^(?:#include|import[a-z ]*) "(.+)"', text, re.M)]
+    names = [name.replace(".pb.h", ".proto") for name in re.findall(r'^(?:#include|import[a-z ]*) "(.+)"', text, re.MULTILINE)]
     return hashlib.sha256(text.encode()).hexdigest(), [Path(name) for name in names if (ROOT / name).is_file()]
 
 
@@ -53,6 +54,7 @@ def compile_commands() -> dict[Path, tuple[str, list[str]]]:
     """For each source, its target and the flags that matter to a parser."""
     subprocess.run(["cmake", "--preset", "debug"], cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
     subprocess.run(["cmake", "--build", BUILD, "--target", "proto_headers"], stdout=subprocess.DEVNULL, check=True)
+    libgcc = Path(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True).strip())
     commands = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         target = re.search(r"CMakeFiles/([^/]+)\.dir/[^ ]*\.o ", entry["command"])
@@ -60,6 +62,7 @@ def compile_commands() -> dict[Path, tuple[str, list[str]]]:
             continue
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
         flags = [word for word in words if word.startswith(("-D", "-U", "-I", "-isystem", "-std="))]
+        flags.append(f"--gcc-install-dir={libgcc.parent}")  # The standard library of the build.
         # In place of gcc's precompiled header, which clang cannot read.
         header = "proto/pch_proto.h" if "pch_proto" in entry["command"] else "lib/base/pch_std.h"
         if "cmake_pch" in entry["command"]:
@@ -83,14 +86,14 @@ def check(target: str, flags: list[str], files: list[Path]) -> bool:
     unit.parent.mkdir(exist_ok=True)
     unit.write_text("".join(f'#include "{ROOT / file}"\n' for file in files))
     own_files = "|".join(f"/{re.escape(str(file))}$" for file in files)
-    command = ["clang-tidy", "--quiet", f"--header-filter={own_files}", str(unit), "--", *EXTRA_FLAGS, *flags]
+    command = [CLANG_TIDY, "--quiet", f"--header-filter={own_files}", str(unit), "--", *EXTRA_FLAGS, *flags]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     print(f"  {target}: {len(files)} files\n{done.stdout}", end="", flush=True)
     return done.returncode == 0
 
 
 def main() -> int:
-    tool_version = subprocess.check_output(["clang-tidy", "--version"], text=True)
+    tool_version = subprocess.check_output([CLANG_TIDY, "--version"], text=True)
     records = {path: record_of(path, tool_version) for path in changed_files()}
     changed = [path for path, record in records.items() if not record.exists()]
     print(f"  {len(records)} changed files, {len(changed)} of them not yet checked", flush=True)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(transfer LANGUAGES CXX)
 find_package(TikvClient REQUIRED)
 add_executable(transfer transfer.cc)

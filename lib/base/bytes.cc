@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <array>
+#include <bit>
 #include <cstring>
 
 namespace tikv {
@@ -44,7 +45,7 @@ std::optional<std::string> Unhex(std::string_view text) {
 }
 
 void PutBig64(std::string* out, uint64_t v) {
-  v = __builtin_bswap64(v);
+  v = std::byteswap(v);
   out->append(reinterpret_cast<const char*>(&v), sizeof v);
 }
 
@@ -56,7 +57,7 @@ void PutLittle32(std::string* out, uint32_t v) {
   out->append(reinterpret_cast<const char*>(&v), sizeof v);
 }
 
-uint64_t GetBig64(std::string_view bytes) { return __builtin_bswap64(GetLittle64(bytes)); }
+uint64_t GetBig64(std::string_view bytes) { return std::byteswap(GetLittle64(bytes)); }
 
 uint64_t GetLittle64(std::string_view bytes) {
   uint64_t v;

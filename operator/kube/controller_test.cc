@@ -102,7 +102,7 @@ TEST_F(ControllerTest, ComesBackAfterFailuresAndWhenAsked) {
       case 1:
         return {tikv::Unavailable("no answer"), {}};
       case 2:
-        std::string().at(1);  // A bug.
+        static_cast<void>(std::string().at(1));  // A bug.
         [[fallthrough]];
       case 3:
         return {absl::OkStatus(), std::chrono::seconds(15)};

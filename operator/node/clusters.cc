@@ -22,8 +22,6 @@ template <class... F>
 struct Overloaded : F... {
   using F::operator()...;
 };
-template <class... F>
-Overloaded(F...) -> Overloaded<F...>;  // clang 14 does not deduce it.
 
 absl::StatusOr<kube::ObjectRef> Resolve(const api::Ref& ref) {
   const api::Resource* resource = api::FindResource(ref.kind);

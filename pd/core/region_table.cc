@@ -1,6 +1,7 @@
 #include "pd/core/region_table.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 #include "lib/base/boundaries.h"
@@ -80,7 +81,7 @@ absl::Status Stale(const RegionInfo& region, const RegionInfo& origin) {
 KeyHead HeadOf(std::string_view key) {
   KeyHead head{};
   if (!key.empty()) std::memcpy(head.data(), key.data(), std::min(key.size(), sizeof(head)));
-  for (uint64_t& word : head) word = __builtin_bswap64(word);
+  for (uint64_t& word : head) word = std::byteswap(word);
   return head;
 }
 

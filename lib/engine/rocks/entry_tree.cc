@@ -41,7 +41,7 @@ uint64_t HeadOf(std::string_view key, size_t prefix) {
   uint64_t head = 0;
   if (prefix + sizeof(head) <= key.size()) {
     std::memcpy(&head, key.data() + prefix, sizeof(head));
-    return __builtin_bswap64(head);
+    return std::byteswap(head);
   }
   for (size_t i = prefix; i < key.size(); ++i)
     head |= uint64_t{static_cast<uint8_t>(key[i])} << (56 - 8 * (i - prefix));

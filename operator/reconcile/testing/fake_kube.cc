@@ -16,7 +16,7 @@ bool IsReady(const Json& pod) {
 
 bool Selects(const Json& selector, const Json& pod) {
   for (const auto& [label, value] : selector.items()) {
-    if (pod["metadata"]["labels"].value(label, "") != value) return false;
+    if (value != pod["metadata"]["labels"].value(label, "")) return false;
   }
   return true;
 }

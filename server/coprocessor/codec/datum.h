@@ -1,6 +1,7 @@
 // Datums: values with a leading type flag, as in keys, rows of format 1 and TypeDefault replies.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -34,7 +35,7 @@ inline constexpr std::string_view kNullDatum{"\0", 1};
 inline uint64_t ReadComparableUint(std::string_view bytes) {
   uint64_t value = 0;
   std::memcpy(&value, bytes.data(), 8);
-  return __builtin_bswap64(value);
+  return std::byteswap(value);
 }
 inline int64_t ReadComparableInt(std::string_view bytes) {
   return static_cast<int64_t>(ReadComparableUint(bytes) ^ uint64_t{1} << 63);

@@ -1,5 +1,6 @@
 #include "server/storage/mvcc/version_cursor.h"
 
+#include <bit>
 #include <cstring>
 
 #include "lib/base/bytes.h"
@@ -17,7 +18,7 @@ constexpr uint64_t kLongRun = 256;
 uint64_t TimestampAtEnd(std::string_view key) {
   uint64_t inverted = 0;
   std::memcpy(&inverted, key.data() + key.size() - kTimestampBytes, kTimestampBytes);
-  return ~__builtin_bswap64(inverted);
+  return ~std::byteswap(inverted);
 }
 
 // Decodes exactly one memcomparable key into `out`, which has room for it.  Returns its size.
