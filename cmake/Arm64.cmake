@@ -2,9 +2,7 @@
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 
-# Debian's cross compiler is too old.
-execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../e2e/setup/conda-program
-  gcc-arm64 aarch64-conda-linux-gnu-g++ gxx_impl_linux-aarch64>=15
+execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../e2e/setup/arm64-compiler
   OUTPUT_VARIABLE CMAKE_CXX_COMPILER OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX REPLACE "g\\+\\+$" gcc CMAKE_C_COMPILER ${CMAKE_CXX_COMPILER})
 

@@ -19,6 +19,7 @@ func checkHardened(t *testing.T, folder string, files ...string) {
 		for _, mark := range marks {
 			require.True(t, regexp.MustCompile(mark).MatchString(out), "%s lacks %s", file, mark)
 		}
+		require.Empty(t, regexp.MustCompile(`PATH\).*[\[:]/.*`).FindString(out), "%s looks for libraries in a folder of this machine", file)
 	}
 }
 
