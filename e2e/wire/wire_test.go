@@ -48,7 +48,7 @@ const plans = "tipb"
 // The same holds for the messages of backups, which also describe schemas and other clouds.
 const backups = "backup"
 
-// Services and methods that proto/ leaves out of a package or service it otherwise declares whole.
+// What proto/ leaves out of a package, service or message that it otherwise declares whole.
 var leftOut = map[protoreflect.FullName]bool{
 	"tikvpb.VersionedKv": true, // stores of another architecture
 
@@ -63,6 +63,17 @@ var leftOut = map[protoreflect.FullName]bool{
 	"import_sstpb.ImportSST.BatchDownload": true,
 	"import_sstpb.ImportSST.Compact":       true,
 	"import_sstpb.ImportSST.Upload":        true,
+
+	// PD answers as etcd 3.5, and these came later.
+	"etcdserverpb.DowngradeInfo":                 true,
+	"etcdserverpb.DowngradeVersionTestRequest":   true,
+	"etcdserverpb.HashKVResponse.hash_revision":  true,
+	"etcdserverpb.KV.RangeStream":                true,
+	"etcdserverpb.RangeStreamResponse":           true,
+	"etcdserverpb.SnapshotResponse.version":      true,
+	"etcdserverpb.StatusResponse.dbSizeQuota":    true,
+	"etcdserverpb.StatusResponse.downgradeInfo":  true,
+	"etcdserverpb.StatusResponse.storageVersion": true,
 }
 
 // The messages of extensions.proto that add fields, and the messages that they add them to.
@@ -176,7 +187,7 @@ func (c *checker) message(ours protoreflect.MessageDescriptor) {
 	for i := range theirs.Fields().Len() {
 		b := theirs.Fields().Get(i)
 		if ours.Fields().ByNumber(b.Number()) == nil && ours.ParentFile().Package() != plans &&
-			ours.ParentFile().Package() != backups {
+			ours.ParentFile().Package() != backups && !leftOut[b.FullName()] {
 			c.Errorf("%s: missing field %s", ours.FullName(), fieldText(b))
 		}
 	}
