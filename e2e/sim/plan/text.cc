@@ -1,5 +1,6 @@
 #include "e2e/sim/plan/text.h"
 
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -25,11 +26,13 @@ Table Dump(T value) {  // Visit is not const.
 template <class T>
 std::string LineOf(const T& value) {
   const Table defaults = Dump(T());
-  Table table = Dump(value);
-  std::erase_if(table, [&, i = size_t{0}](const config::Member& m) mutable {
-    return WriteYamlLine(m.literal) == WriteYamlLine(defaults[i++].literal) && m.name != "what";
-  });
-  return "  - " + WriteYamlLine({std::move(table)}) + "\n";
+  const Table all = Dump(value);
+  Table shown;
+  for (const auto& [member, usual] : std::views::zip(all, defaults)) {
+    if (member.name == "what" || WriteYamlLine(member.literal) != WriteYamlLine(usual.literal))
+      shown.push_back(member);
+  }
+  return "  - " + WriteYamlLine({std::move(shown)}) + "\n";
 }
 
 template <class T>
