@@ -17,6 +17,7 @@ set(archives client lib_pdchannel lib_rpc_client lib_rpc_core lib_tls lib_encryp
              protocol proto lib_base)
 target_include_directories(client INTERFACE $<INSTALL_INTERFACE:${headers}>)
 target_compile_features(client INTERFACE cxx_std_20)
+target_compile_options(client INTERFACE $<INSTALL_INTERFACE:-Wno-cpp>)  # For Abseil, as in cmake/Toolchain.cmake.
 install(TARGETS ${archives} EXPORT TikvClient ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/tikv-client)
 install(FILES ../errors.h ../raw_client.h ../txn_client.h ../watcher.h DESTINATION ${headers}/client)
 install(FILES ${CMAKE_SOURCE_DIR}/lib/base/callback.h DESTINATION ${headers}/lib/base)
