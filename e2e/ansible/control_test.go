@@ -150,7 +150,8 @@ func (c *control) fails(command, reason string) {
 	c.t.Helper()
 	out, err := c.run(command, nil)
 	require.Error(c.t, err, out)
-	last := strings.LastIndex(out, "[ERROR]")
+	// A task that has run out of retries prints no error.
+	last := max(strings.LastIndex(out, "[ERROR]"), strings.LastIndex(out, "\nfatal: ["))
 	require.GreaterOrEqual(c.t, last, 0, out)
 	task := out[max(0, strings.LastIndex(out[:last], "TASK [")):]
 	require.True(c.t, strings.Contains(strings.Join(strings.Fields(task), " "), reason), "no %q at the end of\n%s", reason, out)
