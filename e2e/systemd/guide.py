@@ -111,12 +111,16 @@ def main():
             carry_out(machine, None, "sh", "mkdir -p backups /mnt/backups; mount --bind backups /mnt/backups")
         for block in BLOCK.finditer((ROOT / "docs/deploy/systemd.md").read_text()):
             if "systemctl restart" in block["text"]:  # Which clients do not notice.
-                load = machines[0].begin(f"tikv-ctl --pd {CLIENTS} bench mixed --clients 8 --keys 1000 --seconds 20 -o json 2>/dev/null")
+                load = machines[0].begin(f"tikv-ctl --pd {CLIENTS} bench mixed --clients 8 --keys 1000 --seconds 20 -o json")
+                print(load.stdout.readline(), end="")  # Its first progress: the block replaces the files that it starts from.
             if block["kind"] != "console":  # That happens elsewhere.
                 for machine in machines:
                     carry_out(machine, *block.group("file", "kind", "text"))
         value = machines[2].run("tikv-ctl raw get hello").stdout
-        measured = json.loads(load.communicate()[0])
+        report = load.stdout.read()
+        if load.wait():
+            raise SystemExit(f"the load failed: {report}")
+        measured = json.loads(report.splitlines()[-1])
         carry_out(machines[0], None, "sh", "tikv-ctl backup create /mnt/backups --rate-limit 0")
         for machine in machines:
             machine.process.kill()
