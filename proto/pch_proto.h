@@ -1,6 +1,8 @@
 // What pch_std.h has, the Protobuf runtime, and the wire types that nearly every source of
 // server/ and pd/ includes; see cmake/Targets.cmake.
 #pragma once
+#include <cstdint>  // First, because Debian 12's Abseil uses it in an assert without including it.
+
 #include <absl/container/flat_hash_map.h>
 #include <fmt/format.h>
 #include <lib/base/pch_std.h>
