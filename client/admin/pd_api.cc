@@ -1,6 +1,7 @@
 #include "client/admin/pd_api.h"
 
 #include <absl/strings/cord.h>
+#include <absl/strings/str_cat.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -32,12 +33,12 @@ absl::Status RefusalOf(const http::Response& response) {
   absl::Status refusal(response.status == 403 ? absl::StatusCode::kPermissionDenied
                                               : absl::StatusCode::kFailedPrecondition,
                        fmt::format("PD answered {}: {}", response.status, message));
-  refusal.SetPayload(kHttpStatusPayload, absl::Cord(std::to_string(response.status)));
+  refusal.SetPayload(kHttpStatusPayload, absl::Cord(absl::AlphaNum(response.status).Piece()));
   return header ? protocol::WithReason(reason, refusal) : refusal;
 }
 
 bool PdAnswered(const absl::Status& status, int http_status) {
-  return status.GetPayload(kHttpStatusPayload) == absl::Cord(std::to_string(http_status));
+  return status.GetPayload(kHttpStatusPayload) == absl::AlphaNum(http_status).Piece();
 }
 
 PdApi::PdApi(http::Client* client, std::vector<std::string> members,

@@ -63,7 +63,9 @@ absl::Status StatusOfAbort(const kvrpcpb::KeyError& error) {
 
 absl::Status MakeError(TxnError error, std::string_view message) {
   absl::Status status(CodeOf(error), {message.data(), message.size()});
-  status.SetPayload(kErrorPayload, absl::Cord(std::string(1, static_cast<char>(error))));
+  // Not from a std::string: clang and g++ give that constructor of Cord different symbols.
+  const char code = static_cast<char>(error);
+  status.SetPayload(kErrorPayload, absl::Cord(absl::string_view(&code, 1)));
   return status;
 }
 

@@ -21,6 +21,7 @@ target_compile_options(lib_http_rest PRIVATE "${false_warnings}")
 # clang rejects cpprest's json.h as C++23.  It reads only debug builds: for the sanitizers, and as clang-tidy.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   set_target_properties(lib_http_rest PROPERTIES CXX_STANDARD 20 DISABLE_PRECOMPILE_HEADERS ON)
+  target_compile_definitions(lib_http_rest PRIVATE _TURN_OFF_PLATFORM_STRING)  # Its macro U() would break fmt's header.
 endif()
 tikv_test(NAME lib_http_rest_test
   SOURCES rest_client_test.cc

@@ -2,6 +2,7 @@
 
 #include <absl/strings/cord.h>
 #include <absl/strings/numbers.h>
+#include <absl/strings/str_cat.h>
 #include <fmt/core.h>
 
 namespace tikv_operator::kube {
@@ -33,7 +34,7 @@ absl::StatusCode CodeOf(int code, const std::string& reason) {
 }
 
 void SetRetryAfter(int64_t seconds, absl::Status* status) {
-  if (seconds > 0) status->SetPayload(kRetryAfter, absl::Cord(std::to_string(seconds)));
+  if (seconds > 0) status->SetPayload(kRetryAfter, absl::Cord(absl::AlphaNum(seconds).Piece()));
 }
 
 }  // namespace
