@@ -18,6 +18,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
 )
 
 var (
@@ -110,7 +111,8 @@ func scrape(t *testing.T, c *cluster.Cluster) []*dto.MetricFamily {
 		if err != nil {
 			t.Fatal(err)
 		}
-		families, err := new(expfmt.TextParser).TextToMetricFamilies(reply.Body)
+		parser := expfmt.NewTextParser(model.LegacyValidation)
+		families, err := parser.TextToMetricFamilies(reply.Body)
 		reply.Body.Close()
 		if err != nil {
 			t.Fatalf("/metrics of %s: %v", addr, err)
