@@ -112,7 +112,8 @@ def main():
         for block in BLOCK.finditer((ROOT / "docs/deploy/systemd.md").read_text()):
             if "systemctl restart" in block["text"]:  # Which clients do not notice.
                 load = machines[0].begin(f"tikv-ctl --pd {CLIENTS} bench mixed --clients 8 --keys 1000 --seconds 20 -o json")
-                print(load.stdout.readline(), end="")  # Its first progress: the block replaces the files that it starts from.
+                # Wait for its first line of progress, because this block replaces tikv-ctl and its library.
+                print(load.stdout.readline(), end="")
             if block["kind"] != "console":  # That happens elsewhere.
                 for machine in machines:
                     carry_out(machine, *block.group("file", "kind", "text"))
