@@ -102,8 +102,8 @@ if(TIKV_PGO)
          --param=hot-bb-count-ws-permille=999 -Wno-missing-profile)
   endif()
   add_compile_options(${TIKV_PGO_FLAGS})
-  add_link_options(${TIKV_PGO_FLAGS} -g0)  # g++ 12 crashes on -g1 here.  Function names remain.
-  # Across files, g++ 12 warns of branches that never run, such as new[] of a negative size.  Other builds keep these warnings.
+  add_link_options(${TIKV_PGO_FLAGS} -g0)  # What ships has no debug information.  Function names remain.
+  # Across files, g++ can warn of branches that never run, such as new[] of a negative size.  Other builds keep these warnings.
   add_link_options(-Wno-alloc-size-larger-than -Wno-stringop-overflow)
   set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
   set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
