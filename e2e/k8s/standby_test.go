@@ -81,6 +81,7 @@ func (k *kubernetes) switchThereAndBack(b *bank, standby *dataset.Txn) {
 	k.sh(follows + "; kubectl wait -n standby tikvbackupschedule nightly --for=jsonpath='{.status.continuous.time}' --timeout=3m")
 	require.NotContains(k, k.sh("kubectl tikv promote basic"), "are lost")
 	k.sh(follows + " -n standby; kubectl delete -n standby tikvbackupschedule nightly")
+	k.sh("kubectl wait -n standby tikvcluster/basic --for=condition=Ready --timeout=3m") // It refuses reads until then.
 	k.readAlong("after switching there and back", b, standby)
 }
 
