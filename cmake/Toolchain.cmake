@@ -148,6 +148,9 @@ if(MOLD)
   endif()
 endif()
 add_link_options(-Wl,--as-needed)
+# The linker's list of inputs would make every build link again: with link-time optimisation it names temporary
+# files, and Ninja distrusts it once deploy/release has stripped the program.
+set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT TIKV_PGO)  # It rewrites the paths by which a profile names functions.
