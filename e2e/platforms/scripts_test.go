@@ -86,3 +86,23 @@ func TestRocksDBOrigins(t *testing.T) {
 		})
 	}
 }
+
+// deploy/release strips the programs and records their checksums, and then each test group runs the build again.
+func TestProgramsAreLinkedOnce(t *testing.T) {
+	toolchain, err := filepath.Abs(checkout + "/cmake/Toolchain.cmake")
+	require.NoError(t, err)
+	for name, stage := range map[string]string{"Release": "", "Optimized": "use"} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			project := fmt.Sprintf("cmake_minimum_required(VERSION 4.4)\nproject(p CXX)\ninclude(%q)\nadd_executable(p p.cc)\n", toolchain)
+			require.NoError(t, os.WriteFile(dir+"/CMakeLists.txt", []byte(project), 0o644))
+			require.NoError(t, os.WriteFile(dir+"/p.cc", []byte("int main() {}\n"), 0o644))
+			run(t, "cmake", "-G", "Ninja", "-S", dir, "-B", dir+"/build", "-DTIKV_PGO="+stage)
+			run(t, "cmake", "--build", dir+"/build")
+			run(t, "strip", "--strip-debug", dir+"/build/bin/p")
+			out, err := attempt(nil, "cmake", "--build", dir+"/build")
+			require.NoError(t, err, out)
+			require.Contains(t, out, "no work to do")
+		})
+	}
+}
