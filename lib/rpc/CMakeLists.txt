@@ -26,7 +26,7 @@ tikv_library(NAME lib_rpc_metrics
 tikv_test(NAME lib_rpc_test
   UNEMULATED "ListenerTest.WhoGaveUpWhileWaitingIsNotAccepted:TlsDeathTest.*"  # QEMU cuts TCP_INFO short, and cannot exec this program.
   SOURCES backlog_test.cc busy_test.cc client/channel_test.cc flood_guard_test.cc flow_control_test.cc linger_test.cc
-          listener_test.cc method_metrics_test.cc mutation_test.cc read_size_test.cc
+          grpc_channel_test.cc listener_test.cc method_metrics_test.cc mutation_test.cc read_size_test.cc
           request_rules_test.cc stream_client_test.cc stream_peers_test.cc tls_test.cc
           output_budget_test.cc timeouts_test.cc together_test.cc unfinished_test.cc wire_test.cc
   DEPS lib_rpc lib_rpc_client lib_rpc_metrics
