@@ -194,6 +194,7 @@ class Call final : public Timer {
   OutQueue out;
   bool own_budget = false;    // `out` counts against this stream alone: see OutputBudget.
   bool headers_sent = false;  // Submitted.
+  uint8_t unanswered = 0;     // Messages of a stream that were handled before that.
   bool announce_gzip = false;
   bool deferred = false;  // nghttp2 waits for more output.
   bool ended = false;

@@ -59,9 +59,6 @@ grpc::ChannelArguments Arguments(const ChannelPoolOptions& o) {
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Else Remove would keep the connection.
   args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
-  // Callers retry.  To do that itself, gRPC would keep some 600 bytes for each message of a stream
-  // until the first answer, or until the messages add up to 256 KiB.
-  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   args.SetMaxReceiveMessageSize(-1);
   args.SetMaxSendMessageSize(-1);
   return args;

@@ -9,14 +9,15 @@ namespace {
 
 // PD's followers send each other one byte a second for as long as they run, and never answer.
 TEST(GrpcChannelPoolTest, AnUnansweredStreamKeepsNothingThatItSent) {
+  static constexpr int kFirst = 100;
   static constexpr int kMessages = 20'000;
   Awaited<bool> first_arrived, all_arrived;
   Server server({});
   server.RegisterStream("/t.T/Listen", [&](ServerStream, const CallContext&) {
     auto handler = std::make_unique<FunctionHandler>();
     handler->on_message = [&, count = 0](std::string_view) mutable {
-      if (++count == 1) first_arrived.Set(true);
-      if (count == 1 + kMessages) all_arrived.Set(true);
+      if (++count == kFirst) first_arrived.Set(true);
+      if (count == kFirst + kMessages) all_arrived.Set(true);
     };
     return handler;
   });
@@ -24,10 +25,12 @@ TEST(GrpcChannelPoolTest, AnUnansweredStreamKeepsNothingThatItSent) {
   ASSERT_TRUE(port.ok()) << port.status();
   StreamLog log;
   GrpcChannelPool pool;
-  const auto stream =
-      pool.Get(fmt::format("127.0.0.1:{}", *port))->OpenStream("/t.T/Listen", {}, log.NewHandler());
-  ASSERT_TRUE(stream->Send("x"));
+  const auto channel = pool.Get(fmt::format("127.0.0.1:{}", *port));
+  const auto stream = channel->OpenStream("/t.T/Listen", {}, log.NewHandler());
+  for (int i = 0; i < kFirst; ++i) ASSERT_TRUE(stream->Send("x"));
   first_arrived.Get();
+  // This answer follows whatever the server has sent on the stream.
+  ASSERT_TRUE(absl::IsUnimplemented(channel->UnaryAndWait("/t.T/Nothing", "", {}).status()));
 
   const size_t before = mallinfo2().uordblks;
   for (int i = 0; i < kMessages; ++i) ASSERT_TRUE(stream->Send("x"));

@@ -205,6 +205,12 @@ void RequestDispatcher::DeliverMessage(Call& call, std::string_view message) {
   if (!std::exchange(call.fed, true)) fed_.emplace_back(&call);
   connection_.RequestFlush();
   call.handler->OnMessage(message);
+  // Until it gets headers, gRPC C++ keeps what it has sent for a retry, at some 600 bytes a
+  // message.
+  constexpr int kMaxUnanswered = 16;
+  if (!call.headers_sent && !call.ended && ++call.unanswered == kMaxUnanswered) {
+    ServerStream(CallRef(&call)).SendInitialMetadata({});
+  }
 }
 
 void RequestDispatcher::NotifyCaughtUp() {

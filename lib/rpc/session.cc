@@ -226,8 +226,10 @@ void Session::HandleCompletion(Call& call, Completion completion) {
     case Kind::kEnd:
       return responses_.EndCall(call, std::move(completion.end));
     case Kind::kInitialMetadata:
-      if (call.headers_sent || call.ended || completion.end == nullptr) return;
-      call.initial_metadata = std::make_unique<Metadata>(std::move(completion.end->trailers));
+      if (call.headers_sent || call.ended) return;
+      if (completion.end != nullptr) {
+        call.initial_metadata = std::make_unique<Metadata>(std::move(completion.end->trailers));
+      }
       return responses_.SubmitHeaders(call);
     case Kind::kPause:
       call.paused = true;
