@@ -149,7 +149,8 @@ class ServerStream {
   // The bound is far: who produces much watches pending_bytes() and StreamHandler::OnDrained().
   bool Send(std::string message) const;
   bool SendFramed(std::string framed) const;
-  // Sends initial metadata ahead of the first message; only before it.
+  // Sends initial metadata ahead of the first message; only before it, and before the stream has
+  // taken 16 messages, when the server sends empty metadata by itself.
   void SendInitialMetadata(Metadata metadata) const;
   // Has what is sent from here on compressed, if the client accepts that.  For the first time
   // before the first message and the initial metadata, which have to announce it.
