@@ -306,7 +306,10 @@ void Raft::CheckQuorum() {
   };
   const bool alive = JointVote(members_.voters, members_.outgoing, active) == VoteResult::kWon;
   for (Progress& peer : peers.all()) {
-    if (peer.id != id()) peer.recent_active = false;
+    // A healthy peer must not look dead until it has had the time to answer again.
+    constexpr uint8_t kGraceRounds = 3;
+    if (peer.id != id() && std::exchange(peer.recent_active, false))
+      peer.grace_rounds = kGraceRounds;
   }
   if (alive) return;
   PROBE("raft: a leader without a quorum steps down");

@@ -117,7 +117,7 @@ PeerStatus Progress::ToStatus() const {
   s.learner = learner;
   s.refilling = refilling;
   s.withheld = withheld();
-  s.recent_active = recent_active;
+  s.recent_active = recent_active || grace_rounds > 0;
   s.paused = paused();
   s.pending_snapshot = pending_snapshot;
   s.inflight = inflights.size();

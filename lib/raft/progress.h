@@ -55,9 +55,10 @@ struct Progress {
   uint64_t rewound_round = 0;     // the leader's round at the last Rewind
   ReplicationState state = ReplicationState::kProbe;
   bool flow_paused = false;
-  int withheld_rounds = 0;  // of heartbeats, for which it gets no entries: see Raft::MendLogOf
-  bool prompted = false;    // an answer to a heartbeat had an append sent since the last one
-  bool recent_active = false;
+  int withheld_rounds = 0;     // of heartbeats, for which it gets no entries: see Raft::MendLogOf
+  bool prompted = false;       // an answer to a heartbeat had an append sent since the last one
+  bool recent_active = false;  // heard from since the last check of the quorum
+  uint8_t grace_rounds = 0;    // of heartbeats after that check, in which its status stays active
   bool learner = false;
   bool refilling = false;  // see PeerStatus
   Inflights inflights;

@@ -193,6 +193,7 @@ void Raft::TickLeader() {
     for (Progress& peer : lead()->peers.all()) {
       peer.prompted = false;
       if (peer.withheld()) --peer.withheld_rounds;
+      if (peer.grace_rounds > 0) --peer.grace_rounds;
     }
     StartRound();
   }

@@ -289,6 +289,23 @@ TEST(RawNode, ALeaderWithoutQuorumStepsDown) {
   EXPECT_FALSE(c.node(1).IsLeader());
 }
 
+// PD asks this before it transfers its leadership or removes a member.
+TEST(RawNode, AFollowerThatAnswersIsActiveAtEveryMoment) {
+  Cluster c(3, 1);
+  c.Elect(1);
+  const auto active = [&c](size_t index) {
+    return c.node(1).GetStatus().peers[index].recent_active;
+  };
+  const int election_tick = c.at(1).config.election_tick;
+  c.isolated() = {3};
+  for (int tick = 1; tick <= 3 * election_tick; ++tick) {
+    c.Tick(1);
+    EXPECT_TRUE(active(1)) << "before the answer to tick " << tick;
+    c.Settle();
+    EXPECT_FALSE(tick >= 2 * election_tick && active(2)) << "after tick " << tick;
+  }
+}
+
 TEST(RawNode, ReadsNeedAQuorumAfterTheQuestion) {
   Cluster c(3, 1, [](Config* config) { config->check_quorum = config->pre_vote = false; });
   c.Elect(1);

@@ -34,7 +34,7 @@ struct PeerStatus {
   uint64_t next = 0;   // the next entry to send
   ReplicationState state = ReplicationState::kProbe;
   bool learner = false;
-  bool recent_active = false;     // heard of within the last election_tick
+  bool recent_active = false;     // heard from within about the last election_tick
   bool paused = false;            // no append will be sent until it answers
   uint64_t pending_snapshot = 0;  // index of the snapshot on its way; 0 = none
   size_t inflight = 0;            // appends not acknowledged
