@@ -305,7 +305,17 @@ TEST(StopObstacles, NameWhoeverElseHoldsAReservation) {
   EXPECT_EQ(picture.leader_trouble, "");
 }
 
-TEST(StopObstacles, ShowARegionWithoutALeader) {
+TEST(StopObstacles, ShowARegionThatIsDeclaredLeaderless) {
+  const api::Json answer = api::Json::parse(R"({"stores": [{"id": 4, "count": 2, "regions": [
+      {"id": 7, "reason": "in some words", "leaderless": false},
+      {"id": 8, "reason": "in other words", "leaderless": true}]}]})");
+  Picture picture;
+  absl::Status error;
+  ReadStopObstacles(api::Reader(answer, "", &error), &picture);
+  EXPECT_EQ(picture.leader_trouble, "region 8: in other words");
+}
+
+TEST(StopObstacles, ShowARegionWithoutALeaderInTheWordsOfAnOldPd) {
   const api::Json answer = api::Json::parse(R"({"stores": [{"id": 4, "count": 2, "regions": [
       {"id": 7, "reason": "1 of 3 voters would be left; store 5 is behind"},
       {"id": 8, "reason": "it has no leader that answers; PD cannot ask store 5: refused"}]}]})");

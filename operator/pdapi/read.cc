@@ -123,11 +123,11 @@ void ReadMaintenance(const Reader& answer, Picture* picture) {
 }
 
 void ReadLeaderTrouble(const Reader& answer, Picture* picture) {
-  constexpr std::string_view kNoLeader = "it has no leader";  // As PD's StopCheck words it.
   for (const Reader& store : answer.Items("stores")) {
     for (const Reader& region : store.Items("regions")) {
       const std::string reason = region.Get("reason");
-      if (!reason.starts_with(kNoLeader)) continue;
+      // The PD of 0.2.0 has only the words.
+      if (!region.Get<bool>("leaderless") && !reason.starts_with("it has no leader")) continue;
       picture->leader_trouble = fmt::format("region {}: {}", region.Get<uint64_t>("id"), reason);
       return;
     }

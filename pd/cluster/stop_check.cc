@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <unordered_set>
+#include <utility>
 
 namespace tikv::pd {
 namespace {
@@ -80,6 +81,7 @@ StopVerdict StopCheck::Judge(const std::set<uint64_t>& stopping, bool ignore_unr
   std::set<uint64_t> gone = reserved;
   gone.insert(stopping.begin(), stopping.end());
   std::unordered_set<uint64_t> blocking;
+  bool lists_leaderless = false;
   for (const uint64_t store : stopping) {
     const auto affected = by_store_.find(store);
     if (affected == by_store_.end()) continue;
@@ -90,8 +92,11 @@ StopVerdict StopCheck::Judge(const std::set<uint64_t>& stopping, bool ignore_unr
         std::string reason = Obstacle(region, voters, gone);
         if (reason.empty()) continue;
         blocking.insert(region.view.region_id());
+        if (!region.led && !std::exchange(lists_leaderless, true) &&
+            verdict.reasons.size() == StopVerdict::kMaxListed)
+          verdict.reasons.erase(verdict.reasons.begin());
         if (verdict.reasons.size() < StopVerdict::kMaxListed)
-          verdict.reasons.emplace(region.view.region_id(), std::move(reason));
+          verdict.reasons.insert({region.view.region_id(), {std::move(reason), !region.led}});
       }
     }
   }

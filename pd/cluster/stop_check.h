@@ -16,8 +16,15 @@ namespace tikv::pd {
 struct StopVerdict {
   static constexpr size_t kMaxListed = 100;
 
-  uint64_t blocking = 0;                    // Regions in the way.
-  std::map<uint64_t, std::string> reasons;  // Of the first of them, by id.
+  // Why one region is in the way.
+  struct Reason {
+    std::string text;
+    bool leaderless = false;
+  };
+
+  uint64_t blocking = 0;  // Regions in the way.
+  // Of up to kMaxListed of them, by id.  If any has no leader, so has one of these.
+  std::map<uint64_t, Reason> reasons;
 };
 
 // Judges by what the stores have just answered.  A region for which no leader has spoken is in the

@@ -24,7 +24,7 @@ std::string StopReason(const std::string& view, const std::set<uint64_t>& stoppi
   check.Complete({region});
   StopVerdict verdict = check.Judge(stopping, ignore_unreplicated);
   EXPECT_EQ(verdict.blocking, verdict.reasons.size());
-  return verdict.reasons[7];
+  return verdict.reasons[7].text;
 }
 
 TEST(StopCheck, FollowsTheLeadersView) {
@@ -41,7 +41,6 @@ TEST(StopCheck, FollowsTheLeadersView) {
 }
 
 TEST(StopCheck, TrustsHeartbeatsOnlyOfAnOldStoreThatRuns) {
-  // The operator knows such a region by the words "it has no leader".
   EXPECT_EQ(StopReason("", {3}), "it has no leader that answers");
   StopCheck check;
   check.AddLegacyStore(1);
@@ -53,6 +52,27 @@ TEST(StopCheck, TrustsHeartbeatsOnlyOfAnOldStoreThatRuns) {
   check.AddUnreachableStore(1, "refused");
   EXPECT_EQ(StopReason("", {3}, check),
             "it has no leader that answers; PD cannot ask store 1: refused");
+}
+
+TEST(StopCheck, ListsARegionWithoutALeaderAmongManyOthers) {
+  constexpr uint64_t kLeaderless = 1000;
+  replicapb::LeaderViewsResponse views;
+  for (uint64_t id = 1; id <= 2 * StopVerdict::kMaxListed; ++id) {
+    replicapb::LeaderView* view = views.add_regions();
+    view->set_region_id(id);
+    view->add_voter_sets()->add_stores(1);
+  }
+  auto region = std::make_shared<RegionInfo>();
+  region->meta.set_id(kLeaderless);
+  region->meta.add_peers()->set_store_id(1);
+  StopCheck check;
+  check.AddViews(views);
+  check.Complete({region});
+  const StopVerdict verdict = check.Judge({1}, /*ignore_unreplicated=*/false);
+  EXPECT_EQ(verdict.blocking, 2 * StopVerdict::kMaxListed + 1);
+  EXPECT_EQ(verdict.reasons.size(), StopVerdict::kMaxListed);
+  EXPECT_TRUE(verdict.reasons.contains(kLeaderless));
+  for (const auto& [id, reason] : verdict.reasons) EXPECT_EQ(reason.leaderless, id == kLeaderless);
 }
 
 }  // namespace

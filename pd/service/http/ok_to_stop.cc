@@ -84,20 +84,26 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
         !s.ok()) {
       return call_->Error(s);
     }
-    replicapb::LeaderViewsRequest request;
-    request.set_cluster_id(api_.cluster().cluster_id());
-    for (const auto& store : addresses_) {
-      rpc::CallUnary<replicapb::LeaderViewsResponse>(
-          *api_.context().channels->Get(store.second), "/replicapb.Replicas/GetLeaderViews",
-          request, {.timeout = std::chrono::seconds(2), .runner = api_.cluster().host().pool},
-          [self = shared_from_this(),
-           id = store.first](absl::StatusOr<replicapb::LeaderViewsResponse> views) {
-            self->OnViews(id, std::move(views));
-          });
-    }
+    for (const auto& [id, address] : addresses_) AskStore(id, /*attempt=*/1);
     if (!addresses_.empty()) return;
     const MutexLock lock(&mutex_);
     Reply();
+  }
+
+  // A broken connection says nothing about the store.  One that is down refuses the next at once.
+  void AskStore(uint64_t store, int attempt) {
+    constexpr int kAttempts = 3;
+    replicapb::LeaderViewsRequest request;
+    request.set_cluster_id(api_.cluster().cluster_id());
+    rpc::CallUnary<replicapb::LeaderViewsResponse>(
+        *api_.context().channels->Get(addresses_.at(store)), "/replicapb.Replicas/GetLeaderViews",
+        request, {.timeout = std::chrono::seconds(2), .runner = api_.cluster().host().pool},
+        [self = shared_from_this(), store,
+         attempt](absl::StatusOr<replicapb::LeaderViewsResponse> views) {
+          if (absl::IsUnavailable(views.status()) && attempt < kAttempts)
+            return self->AskStore(store, attempt + 1);
+          self->OnViews(store, std::move(views));
+        });
   }
 
   bool ReadReservation() {
@@ -164,7 +170,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     const StopVerdict verdict = check_.Judge(stopping, ignore_unreplicated_, reserved_);
     Json regions = Json::array();
     for (const auto& [id, reason] : verdict.reasons)
-      regions.push_back({{"id", id}, {"reason", reason}});
+      regions.push_back({{"id", id}, {"reason", reason.text}, {"leaderless", reason.leaderless}});
     return {{"ok", verdict.blocking == 0},
             {"count", verdict.blocking},
             {"regions", std::move(regions)}};
