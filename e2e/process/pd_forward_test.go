@@ -1,9 +1,12 @@
 package process
 
 import (
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"e2e/process/cluster"
 
@@ -34,4 +37,67 @@ func TestPDMembersForwardAcrossElections(t *testing.T) {
 		before := answered.Load()
 		await(t, "answers of the next one", func() bool { return t.Failed() || answered.Load() > before+100 })
 	}
+}
+
+// Until the election, a follower still takes the failed member for the leader.
+func TestPDMembersForwardPastAFailedLeader(t *testing.T) {
+	for name, test := range map[string]struct {
+		fail               func(*cluster.Process)
+		method, path, body string
+	}{
+		"a read after a kill":   {(*cluster.Process).Kill, "GET", "/pd/api/v1/stores", ""},
+		"a change after a kill": {(*cluster.Process).Kill, "POST", "/pd/api/v1/config", `{"leader-schedule-limit": 7}`},
+		"a read after a pause":  {(*cluster.Process).Pause, "GET", "/pd/api/v1/stores", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, 3, 1)
+			failed := leader(t, c)
+			test.fail(failed)
+			defer failed.Kill()
+			var callers sync.WaitGroup
+			defer callers.Wait()
+			for _, member := range c.PDs {
+				if member == failed {
+					continue
+				}
+				callers.Go(func() {
+					var err error
+					// After a split vote, the election can outlast a follower's wait.
+					for range 20 {
+						err = cluster.Call(test.method, member.Addrs[0], test.path, test.body, nil)
+						if err == nil || !strings.Contains(err.Error(), "503 Service Unavailable") {
+							break
+						}
+					}
+					assert.NoError(t, err)
+				})
+			}
+		})
+	}
+}
+
+// The resumed leader refuses the change.  Its caller has long given up, so the follower must not offer it to the next.
+func TestPDMembersDropAChangeThatAPausedLeaderHeld(t *testing.T) {
+	const path = "/pd/api/v1/config/schedule"
+	c := start(t, 3, 1)
+	paused := leader(t, c)
+	follower := c.PDs[(slices.Index(c.PDs, paused)+1)%3].Addrs[0]
+	paused.Pause()
+	defer paused.Resume()
+	held := make(chan error, 1)
+	go func() { held <- cluster.Call("POST", follower, path, `{"leader-schedule-limit": 7}`, nil) }()
+	// Longer than a follower waits for a leader.
+	select {
+	case err := <-held:
+		held <- err // The election came first, so nothing was held.
+	case <-time.After(6 * time.Second):
+	}
+	await(t, "a newer change", func() bool {
+		return cluster.Call("POST", follower, path, `{"leader-schedule-limit": 8}`, nil) == nil
+	})
+	paused.Resume()
+	t.Log("the first change:", <-held)
+	var schedule map[string]any
+	await(t, "the settings", func() bool { return cluster.Call("GET", follower, path, "", &schedule) == nil })
+	assert.EqualValues(t, 8, schedule["leader-schedule-limit"])
 }

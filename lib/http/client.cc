@@ -1,5 +1,7 @@
 #include "lib/http/client.h"
 
+#include <absl/strings/cord.h>
+
 #include <algorithm>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/executor_work_guard.hpp>
@@ -31,6 +33,7 @@ using asio::ip::tcp;
 using Error = boost::system::error_code;
 
 constexpr size_t kMaxHeadBytes = 8 << 10;  // Of an answer.
+constexpr char kNeverSentPayload[] = "tikv/http-never-sent";
 
 struct Url {
   bool tls = false;
@@ -90,6 +93,7 @@ template <class Stream>
 class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetcher<Stream>> {
   static constexpr bool kTls = !std::is_same_v<Stream, beast::tcp_stream>;
   static constexpr std::chrono::milliseconds kConnectAttempt{1'500};
+  static constexpr std::chrono::milliseconds kWantedInterval{100};
 
  public:
   template <class... Args>
@@ -98,6 +102,8 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
       : core_(std::move(core)),
         url_(std::move(url)),
         timeout_(request.timeout),
+        deadline_(asio::steady_timer::clock_type::now() + timeout_),
+        still_wanted_(std::move(request.still_wanted)),
         done_(std::move(done)),
         resolver_(core_->io),
         timer_(core_->io),
@@ -108,14 +114,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   ~Fetcher() override { core_->live.erase(this); }
 
   void Start() {
-    timer_.expires_after(timeout_);
-    timer_.async_wait([weak = this->weak_from_this()](Error error) {
-      auto self = weak.lock();
-      if (!error && self != nullptr) {
-        self->Finish(
-            DeadlineExceeded("{}: no answer within {} ms", self->Origin(), self->timeout_.count()));
-      }
-    });
+    ArmTimer();
     resolver_.async_resolve(url_.host, url_.port,
                             [self = this->shared_from_this()](Error error, auto endpoints) {
                               if (error) return self->Fail("resolve", error);
@@ -129,6 +128,21 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   std::string Origin() const {
     const bool ipv6 = url_.host.find(':') != std::string::npos;
     return fmt::format("{}:{}", ipv6 ? "[" + url_.host + "]" : url_.host, url_.port);
+  }
+
+  void ArmTimer() {
+    const auto next_check = asio::steady_timer::clock_type::now() + kWantedInterval;
+    timer_.expires_at(still_wanted_ ? std::min(next_check, deadline_) : deadline_);
+    timer_.async_wait([weak = this->weak_from_this()](Error error) {
+      if (const auto self = weak.lock(); !error && self != nullptr && self->done_) self->OnTimer();
+    });
+  }
+
+  void OnTimer() {
+    if (timer_.expiry() == deadline_)
+      return Finish(DeadlineExceeded("{}: no answer within {} ms", Origin(), timeout_.count()));
+    absl::Status wanted = still_wanted_(sent_);
+    wanted.ok() ? ArmTimer() : Finish(std::move(wanted));
   }
 
   void Fill(ClientRequest request) {
@@ -172,6 +186,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   }
 
   void Write() {
+    sent_ = true;
     bhttp::async_write(stream_, message_, [self = this->shared_from_this()](Error error, size_t) {
       error ? self->Fail("send", error) : self->Read();
     });
@@ -227,6 +242,11 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
 
   void Finish(absl::StatusOr<Response> result) {
     if (!done_) return;
+    if (!sent_) {
+      absl::Status error = result.status();
+      error.SetPayload(kNeverSentPayload, absl::Cord());
+      result = std::move(error);
+    }
     auto done = std::move(done_);
     done_ = nullptr;
     timer_.cancel();
@@ -238,6 +258,9 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   std::shared_ptr<Core> core_;
   const Url url_;
   const std::chrono::milliseconds timeout_;
+  const asio::steady_timer::time_point deadline_;
+  const std::function<absl::Status(bool sent)> still_wanted_;
+  bool sent_ = false;
   Callback<absl::StatusOr<Response>> done_;
   bhttp::request<bhttp::string_body> message_;
   bhttp::response_parser<bhttp::string_body> parser_;
@@ -260,6 +283,10 @@ tls::Source& TlsOf(Core* core) {
 }
 
 }  // namespace
+
+bool NeverSent(const absl::Status& result) {
+  return result.GetPayload(kNeverSentPayload).has_value();
+}
 
 struct Client::Impl {
   std::shared_ptr<Core> core = std::make_shared<Core>();

@@ -34,7 +34,14 @@ struct ClientRequest {
   Headers headers;
   std::string body;
   std::chrono::milliseconds timeout{5'000};  // For all of it.
+  // If set, it is called on the I/O thread every 100 ms, with whether sending has begun.  An error
+  // ends the request, and is its result.
+  std::function<absl::Status(bool sent)> still_wanted;
 };
+
+// Whether a request with this result failed before any of it was sent, so that repeating it is
+// safe.  False for an invalid URL, unusable TLS files and a client that was already closing.
+bool NeverSent(const absl::Status& result);
 
 // Thread-safe.  One I/O thread, started by the first asynchronous request.
 class Client {

@@ -5,6 +5,7 @@
 #include <linux/filter.h>
 #include <poll.h>
 
+#include <optional>
 #include <semaphore>
 #include <thread>
 
@@ -46,6 +47,46 @@ TEST(HttpClient, TakesNoChunkLineWithoutEnd) {
   answered.acquire();
   close(fd);
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+}
+
+TEST(HttpClient, TellsWhetherAFailedRequestWasSent) {
+  Client client;
+  std::optional<Door> door(std::in_place);
+  const std::string url = fmt::format("http://127.0.0.1:{}/", door->port());
+  std::thread server([&] { close(door->Accept()); });
+  const absl::Status dropped = client.Fetch({.url = url}).status();
+  server.join();
+  EXPECT_TRUE(absl::IsUnavailable(dropped)) << dropped;
+  EXPECT_FALSE(NeverSent(dropped));
+
+  door.reset();
+  const absl::Status refused = client.Fetch({.url = url}).status();
+  EXPECT_TRUE(absl::IsUnavailable(refused)) << refused;
+  EXPECT_TRUE(NeverSent(refused));
+}
+
+// The kernel accepts the connection, but nobody reads: a TLS handshake hangs before the request.
+TEST(HttpClient, EndsARequestThatIsNoLongerWanted) {
+  for (const bool tls : {false, true}) {
+    Door door;
+    int checks = 0;
+    const auto response = Client().Fetch(
+        {.url = fmt::format("{}://127.0.0.1:{}/", tls ? "https" : "http", door.port()),
+         .timeout = std::chrono::minutes(1),
+         .still_wanted = [&](bool sent) {
+           return sent == tls || ++checks < 2 ? absl::OkStatus() : absl::AbortedError("enough");
+         }});
+    EXPECT_TRUE(absl::IsAborted(response.status())) << response.status();
+    EXPECT_EQ(NeverSent(response.status()), tls);
+  }
+}
+
+TEST(HttpClient, TimesOutARequestThatIsStillWanted) {
+  Door door;
+  const auto response = Client().Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
+                                        .timeout = std::chrono::milliseconds(250),
+                                        .still_wanted = [](bool) { return absl::OkStatus(); }});
+  EXPECT_TRUE(absl::IsDeadlineExceeded(response.status())) << response.status();
 }
 
 // Like a load balancer, the kernel picks one of a port's listeners by the client's port.

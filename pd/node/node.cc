@@ -117,12 +117,12 @@ struct Node {
   std::unique_ptr<ThreadExecutor> meta_strand, watch_strand, tso_strand, core_strand, file_strand;
   std::unique_ptr<rpc::ChannelPool> channels;
   std::optional<ForceGuard> force_guard;  // Until the peer port is served.
-  std::unique_ptr<http::Client> http_client;
   std::unique_ptr<LeadershipLog> leadership_log;
   std::unique_ptr<Member> member;
   http::Router router;
   std::unique_ptr<Api> http_services;
   std::unique_ptr<Api> status_page;
+  std::unique_ptr<http::Client> http_client;  // Its requests use `member` until they are cancelled.
   std::unique_ptr<http::Server> http_server;
   std::optional<http::ProbeServer> probe_server;
   std::unique_ptr<rpc::Server> client_server, peer_server;

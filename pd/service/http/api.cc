@@ -16,6 +16,11 @@ namespace {
 
 constexpr char kJsonType[] = "application/json; charset=UTF-8";
 constexpr char kRedirector[] = "PD-Redirector";
+constexpr char kNotLeader[] =
+    "[PD:apiutil:ErrRedirect]redirect failed, the request has been redirected";
+// Long enough for an election, short enough for the caller's patience.
+constexpr std::chrono::seconds kRedirectPatience{3};
+constexpr std::chrono::milliseconds kRedirectPause{100};
 constexpr char kNotBootstrapped[] =
     "[PD:cluster:ErrNotBootstrapped]TiKV cluster not bootstrapped, please start TiKV first";
 
@@ -55,6 +60,66 @@ bool HoldsClaim(meta::MetaStore* meta, HttpCall* call) {
   return false;
 }
 
+bool IsRead(const http::Request& request) {
+  return request.method == "GET" || request.method == "HEAD";
+}
+
+http::ClientRequest RequestToLeader(const http::Request& request, const meta::Member& leader,
+                                    const Host& host, MonotonicTime deadline) {
+  // The answer to HEAD needs the body's length.
+  http::ClientRequest out{.method = IsRead(request) ? "GET" : request.method,
+                          .url = leader.client_urls.front() + request.target,
+                          .headers = HeadersToForward(request.headers),
+                          .body = request.body,
+                          .timeout = std::chrono::seconds(30)};
+  out.headers.emplace_back(kRedirector, host.meta->Self().name);
+  out.headers.push_back(access::CallerHeader(request.certificate_name));
+  // A leader that hangs or has lost its machine refuses nothing: only the election shows it.
+  out.still_wanted = [&host, deadline, id = leader.id, name = leader.name,
+                      read = IsRead(request)](bool sent) -> absl::Status {
+    if (!read && sent) return absl::OkStatus();  // Only that member knows the outcome.
+    if (!read && host.clock->Now() >= deadline) return Unavailable("no connection to {}", name);
+    const std::optional<meta::Member> current = host.meta->Leader();
+    if (!current || current->id != id) return Unavailable("{} is no longer the leader", name);
+    return absl::OkStatus();
+  };
+  return out;
+}
+
+// That member does not serve yet, or no longer does, and has not run the request.
+bool SaysNotLeader(const http::Response& answer) {
+  return answer.status == 500 && answer.body.starts_with(kNotLeader);
+}
+
+// Whether a forwarded request is worth sending again, and cannot take effect twice.
+bool MayRepeat(const http::Request& request, const absl::StatusOr<http::Response>& answer) {
+  if (answer.ok()) return SaysNotLeader(*answer);
+  return absl::IsUnavailable(answer.status()) &&
+         (IsRead(request) || http::NeverSent(answer.status()));
+}
+
+// For a request that no leader has received.
+void RefuseForNow(std::string why, HttpCall* call) {
+  call->DeclareReason(protocol::Reasons::TEMPORARY);
+  call->Plain(std::move(why), 503);
+}
+
+void RelayFailure(const absl::Status& failure, HttpCall* call) {
+  if (http::NeverSent(failure))
+    return RefuseForNow(fmt::format("cannot reach the leader: {}", Message(failure)), call);
+  call->Plain(fmt::format("the leader did not answer: {}", Message(failure)), 502);
+}
+
+void RelayAnswer(absl::StatusOr<http::Response> answer, HttpCall* call) {
+  if (!answer.ok()) return RelayFailure(answer.status(), call);
+  if (SaysNotLeader(*answer)) return RefuseForNow("no leader", call);
+  if (const auto reason = http::FindHeader(answer->headers, protocol::kReasonHeader))
+    call->DeclareReason(protocol::ParseReason(*reason));
+  call->Raw(answer->status,
+            std::string(http::FindHeader(answer->headers, "Content-Type").value_or(kJsonType)),
+            std::move(answer->body));
+}
+
 }  // namespace
 
 http::Headers HeadersToForward(const http::Headers& headers) {
@@ -84,13 +149,12 @@ void HttpCall::Raw(int status, std::string content_type, std::string body) {
     r.headers.emplace_back(protocol::kReasonHeader, protocol::Reasons::Reason_Name(reason_));
   r.body = std::move(body);
   if (read_ == nullptr) return responder_.Send(std::move(r));
-  read_->WhenDurable([call = self_.lock(), r = std::move(r)](absl::Status s) mutable {
-    if (!s.ok()) {
-      r.status = 503;
-      r.headers = BrowserHeaders("text/plain; charset=utf-8");
-      r.body = tikv::Message(s);
-    }
-    call->responder_.Send(std::move(r));
+  Api* const api = std::exchange(read_, nullptr);
+  api->cluster().WhenDurable([api, call = self_.lock(), r = std::move(r)](absl::Status s) mutable {
+    if (s.ok()) return call->responder_.Send(std::move(r));
+    // This member has lost the leadership, and what it read may be undone.
+    call->reason_ = protocol::Reasons::UNDECLARED;
+    api->cluster().host().executor->Post([api, call] { api->Redirect(call); });
   });
 }
 
@@ -205,56 +269,43 @@ void Api::Route(std::string_view method, std::string_view path, Served served, H
                     if (served != Served::kHere && !HoldsClaim(&meta(), call.get())) return;
                     // What changes the state is answered when the change is durable.
                     const bool reads = served != Served::kHere && call->request().method == "GET";
-                    if (reads) call->DependOn(&cluster());
+                    if (reads) call->DependOn(this);
                     handler(*this, call);
                   });
 }
 
-void Api::Redirect(const CallPtr& call, int attempt) {
-  // Long enough for an election, short enough for the caller's patience.
-  constexpr int kAttempts = 30;
-  static constexpr std::chrono::milliseconds kPause{100};
-  static constexpr char kNotLeader[] =
-      "[PD:apiutil:ErrRedirect]redirect failed, the request has been redirected";
+void Api::Redirect(const CallPtr& call) {
   if (call->request().Header(kRedirector)) return call->Plain(kNotLeader, 500);
+  Forward(call, cluster().host().clock->Now() + kRedirectPatience);
+}
+
+// The deadline also keeps a change that a paused leader refuses much later from being made then,
+// when its caller has given up and may have made newer ones.
+void Api::Forward(const CallPtr& call, MonotonicTime deadline) {
+  const Host& host = cluster().host();
   // The executor outlives the HTTP client, and stops before this object is destroyed.
-  const auto retry = [this, call, attempt, executor = cluster().host().executor] {
-    executor->PostAfter(kPause, [this, call, attempt] {
-      if (!cluster().serving()) return Redirect(call, attempt + 1);
+  const auto retry = [this, call, deadline, &host] {
+    if (host.clock->Now() >= deadline) return false;
+    host.executor->PostAfter(kRedirectPause, [this, call, deadline, &host] {
+      if (host.clock->Now() >= deadline + kRedirectPatience)  // This member was paused itself.
+        return RefuseForNow("no leader", call.get());
+      if (!cluster().serving()) return Forward(call, deadline);
       // Leads itself by now: from the start, as if it had just come in.
       router_->Route(std::move(call->request_), std::move(call->responder_));
     });
+    return true;
   };
-  auto leader = meta().Leader();
-  const bool elsewhere = leader && leader->id != meta().Self().id && !leader->client_urls.empty();
-  if (!elsewhere) {
-    if (attempt >= kAttempts) {
-      const std::string why = cluster().load_error();
-      return call->Plain(why.empty() ? "no leader" : fmt::format("no leader: {}", why), 503);
-    }
-    return retry();
+  const std::optional<meta::Member> leader = meta().Leader();
+  if (leader && leader->id != meta().Self().id && !leader->client_urls.empty()) {
+    return context_.client->FetchAsync(RequestToLeader(call->request(), *leader, host, deadline),
+                                       [call, retry](absl::StatusOr<http::Response> answer) {
+                                         if (!MayRepeat(call->request(), answer) || !retry())
+                                           RelayAnswer(std::move(answer), call.get());
+                                       });
   }
-  http::ClientRequest out;
-  // The answer to HEAD needs the body's length.
-  out.method = call->request().method == "HEAD" ? "GET" : call->request().method;
-  out.url = leader->client_urls.front() + call->request().target;
-  out.body = call->request().body;
-  out.timeout = std::chrono::seconds(30);
-  out.headers = HeadersToForward(call->request().headers);
-  out.headers.emplace_back(kRedirector, meta().Self().name);
-  out.headers.push_back(access::CallerHeader(call->request().certificate_name));
-  context_.client->FetchAsync(
-      std::move(out), [call, attempt, retry](absl::StatusOr<http::Response> r) {
-        if (!r.ok()) return call->Plain(std::string(Message(r.status())), 502);
-        // That member does not serve yet, or no longer does, and has not run the request.
-        if (r->status == 500 && r->body.starts_with(kNotLeader) && attempt < kAttempts)
-          return retry();
-        if (const auto reason = http::FindHeader(r->headers, protocol::kReasonHeader))
-          call->DeclareReason(protocol::ParseReason(*reason));
-        call->Raw(r->status,
-                  std::string(http::FindHeader(r->headers, "Content-Type").value_or(kJsonType)),
-                  std::move(r->body));
-      });
+  if (retry()) return;
+  const std::string why = cluster().load_error();
+  RefuseForNow(why.empty() ? "no leader" : fmt::format("no leader: {}", why), call.get());
 }
 
 }  // namespace tikv::pd

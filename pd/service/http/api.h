@@ -25,12 +25,14 @@ namespace tikv::pd {
 
 using Json = nlohmann::ordered_json;
 
+class Api;
 class LockPatrol;
 
 // What the routes use; everything must outlive the router.
 struct HttpContext {
   Cluster* cluster = nullptr;
-  http::Client* client = nullptr;         // Reaches the other members.
+  // Reaches the other members.  Destroy it before the cluster, which its requests look at.
+  http::Client* client = nullptr;
   metrics::Registry* registry = nullptr;  // Null: no /metrics here.
   // Applies a log level ("debug" ... "fatal"); empty: the level cannot change.
   std::function<void(const std::string& level)> set_log_level;
@@ -73,8 +75,9 @@ class HttpCall {
   // Call it before the reply, which then has protocol::kReasonHeader.
   void DeclareReason(protocol::Reason reason) { reason_ = reason; }
 
-  // The answer depends on what Cluster::Read has shown, so it waits until that is durable.
-  void DependOn(Cluster* cluster) { read_ = cluster; }
+  // The answer depends on what Cluster::Read has shown, so it waits until that is durable.  If it
+  // never is, the request goes to the next leader.  REQUIRES: the request has changed nothing.
+  void DependOn(Api* api) { read_ = api; }
 
   // The body as JSON.  nullopt after an input error (`typed`) or a 400 with Go's decoder's text.
   std::optional<Json> Body(bool typed = true);
@@ -90,7 +93,7 @@ class HttpCall {
   http::Request request_;
   http::Responder responder_;
   std::weak_ptr<HttpCall> self_;
-  Cluster* read_ = nullptr;  // See DependOn.
+  Api* read_ = nullptr;  // See DependOn.
   protocol::Reason reason_ = protocol::Reasons::UNDECLARED;
   metrics::Concurrency::Held under_way_;
 };
@@ -119,10 +122,13 @@ class Api {
 
   // `path` below /pd/api/v1/ unless it begins with '/'.
   void Route(std::string_view method, std::string_view path, Served served, Handler handler);
-  // Passes the request to the leader, waiting a while for there to be one.
-  void Redirect(const CallPtr& call, int attempt = 0);
+  // Passes the request to the leader, waiting a while for there to be one.  If that leader fails,
+  // the next one gets the request, unless it is a change that the first may have made.
+  void Redirect(const CallPtr& call);
 
  private:
+  void Forward(const CallPtr& call, MonotonicTime deadline);
+
   const HttpContext context_;
   http::Router* router_;
   std::optional<metrics::ConcurrencyFamily> concurrency_;  // Where there are metrics.

@@ -7,6 +7,7 @@
 #include "lib/sim/scheduler.h"
 #include "pd/cluster/testing/fake_meta_store.h"
 #include "pd/tso/tso.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::pd {
 namespace {
@@ -62,6 +63,34 @@ struct FixedTso : tso::Tso {
   tso::Timestamp next;
 };
 
+// Every store leads region 2 and could spare a voter, but its first calls may fail.
+struct FlakyStores : rpc::ChannelPool, rpc::Channel {
+  FlakyStores() : Channel("") {}
+  std::shared_ptr<Channel> Get(std::string_view) override {
+    return {std::shared_ptr<void>(), this};
+  }
+  std::shared_ptr<rpc::ClientCall> Unary(std::string_view, std::string, rpc::CallOptions,
+                                         Callback<absl::StatusOr<std::string>> done) override {
+    replicapb::LeaderViewsResponse views;
+    replicapb::LeaderView* view = views.add_regions();
+    view->set_region_id(2);
+    replicapb::VoterSet* voters = view->add_voter_sets();
+    for (const uint64_t store : {1, 4, 5}) voters->add_stores(store);
+    if (failures-- > 0) {
+      std::move(done)(absl::UnavailableError("connection reset"));
+    } else {
+      std::move(done)(views.SerializeAsString());
+    }
+    return nullptr;
+  }
+  std::shared_ptr<rpc::ClientStream> OpenStream(std::string_view, rpc::CallOptions,
+                                                std::unique_ptr<rpc::ClientStreamHandler>,
+                                                rpc::StreamOptions) override {
+    return nullptr;
+  }
+  int failures = 0;
+};
+
 // All routes of a member that leads.
 class RoutesTest : public testing::Test {
  protected:
@@ -70,11 +99,13 @@ class RoutesTest : public testing::Test {
     host_.meta = &meta_;
     host_.tso = &tso_;
     host_.executor = strand_.get();
+    host_.pool = strand_.get();
     cluster_ = std::make_unique<Cluster>(host_, nullptr);
     meta_.AddLeaderListener(cluster_.get());
     sim_.RunReady();
     HttpContext context;
     context.cluster = cluster_.get();
+    context.channels = &stores_;
     context.set_log_level = [this](const std::string& level) { log_level_ = level; };
     services_ = RegisterHttpRoutes(context, &router_);
   }
@@ -124,6 +155,7 @@ class RoutesTest : public testing::Test {
   sim::Machine machine_{&sim_, "pd"};
   FakeMetaStore meta_{42};
   FixedTso tso_;
+  FlakyStores stores_;
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("pd");
   Host host_;
   std::unique_ptr<Cluster> cluster_;
@@ -131,6 +163,47 @@ class RoutesTest : public testing::Test {
   std::unique_ptr<Api> services_;
   std::string log_level_;
 };
+
+TEST_F(RoutesTest, AReadThatOutlastsTheLeadershipIsAnsweredInTheNextTerm) {
+  Bootstrap();
+  meta_.Hold();
+  Ask("POST", "/pd/api/v1/store/1/label", R"({"zone": "lost"})");
+  http::Response answer{.status = 0};
+  router_.Route({.method = "GET", .target = "/pd/api/v1/store/1"},
+                http::Responder([&answer](http::Response r) { answer = std::move(r); }));
+  meta_.Lead(false);
+  meta_.Release(absl::UnavailableError("leader changed"));
+  sim_.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(answer.status, 0);
+  meta_.Lead(true);
+  sim_.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(answer.status, 200) << answer.body;
+  EXPECT_THAT(answer.body, testing::Not(testing::HasSubstr("lost")));
+}
+
+TEST_F(RoutesTest, AChangeThatFindsNoLeaderIsDeclaredSafeToRepeat) {
+  meta_.Lead(false);
+  http::Response answer{.status = 0};
+  router_.Route({.method = "POST", .target = "/pd/api/v1/config"},
+                http::Responder([&answer](http::Response r) { answer = std::move(r); }));
+  sim_.RunFor(std::chrono::seconds(4));
+  EXPECT_EQ(answer.status, 503);
+  EXPECT_EQ(http::FindHeader(answer.headers, protocol::kReasonHeader), "TEMPORARY");
+}
+
+TEST_F(RoutesTest, OneBrokenConnectionDoesNotKeepAStoreFromStopping) {
+  Bootstrap();
+  ReportFirstRegion();
+  stores_.failures = 1;
+  EXPECT_EQ(Read("stores/ok-to-stop?ids=1")["ok"], true);
+
+  stores_.failures = 1000;
+  const Json refusal = Read("stores/ok-to-stop?ids=1");
+  EXPECT_EQ(refusal["ok"], false);
+  EXPECT_EQ(refusal["regions"], Json::parse(R"([{"id": 2,
+      "reason": "it has no leader that answers; PD cannot ask store 1: connection reset",
+      "leaderless": true}])"));
+}
 
 TEST_F(RoutesTest, WhatTheStoreHoldsNeedNotBeWhatWasPutThere) {
   const std::string tasks = "/pd/api/v2/maintenance", key = meta::KeyRoot(42) + "maintenance/tikv";

@@ -122,7 +122,7 @@ std::optional<GcFields> ReadGcFields(const CallPtr& call, GcFields known) {
 
 // For a change that is refused before it reaches the cluster.
 void RefuseGcChange(Api& api, const CallPtr& call, const absl::Status& why) {
-  call->DependOn(&api.cluster());
+  call->DependOn(&api);
   call->Error(why);
 }
 

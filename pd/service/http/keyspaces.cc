@@ -114,7 +114,7 @@ void CreateKeyspace(Api& api, const CallPtr& call, Json& body) {
 absl::StatusOr<Keyspace> NamedKeyspace(Api& api, const CallPtr& call) {
   absl::StatusOr<Keyspace> found = api.cluster().Read(
       [&](const ClusterState& s) { return s.keyspaces.ByName(call->Param("name")); });
-  if (!found.ok()) call->DependOn(&api.cluster());
+  if (!found.ok()) call->DependOn(&api);
   return found;
 }
 
