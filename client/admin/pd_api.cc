@@ -19,6 +19,31 @@ std::string DumpJson(const nlohmann::json& value, int indent) {
   return value.dump(indent, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
 }
 
+// Another member, or a later attempt, may do better.
+bool IsOutage(const absl::StatusOr<http::Response>& response) {
+  return !response.ok() || response->status == 502 || response->status == 503;
+}
+
+// REQUIRES: IsOutage.  PD also answers 503 when a change that it has proposed times out.
+bool MayHaveRun(const absl::StatusOr<http::Response>& response) {
+  if (!response.ok()) return !http::NeverSent(response.status());
+  if (response->body.starts_with("no leader")) return false;  // All that 0.2.0 says.
+  return protocol::DeclaredReason(RefusalOf(*response)) != protocol::Reasons::TEMPORARY &&
+         !http::FindHeader(response->headers, "Retry-After");
+}
+
+std::string OutageText(const std::string& url, const absl::StatusOr<http::Response>& response) {
+  return fmt::format("{}: {}", url,
+                     Message(response.ok() ? RefusalOf(*response) : response.status()));
+}
+
+absl::StatusOr<nlohmann::json> JsonOf(const http::Response& response, const std::string& url) {
+  if (response.status != 200) return RefusalOf(response);
+  nlohmann::json reply = nlohmann::json::parse(response.body, nullptr, false);
+  if (reply.is_discarded()) return Internal("{} returned invalid JSON", url);
+  return reply;
+}
+
 }  // namespace
 
 // PD's errors are a JSON string, an object with "msg", or plain text.
@@ -48,24 +73,34 @@ PdApi::PdApi(http::Client* client, std::vector<std::string> members,
 
 absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std::string& path,
                                            const nlohmann::json& body) const {
+  const bool only_once = method != "GET" && !changes_are_idempotent;
+  const size_t first = *preferred;
   std::string errors;
-  for (const std::string& url : urls) {
+  for (size_t i = 0; i < urls.size(); ++i) {
+    const size_t member = (first + i) % urls.size();
+    const std::string& url = urls[member];
+    // A member that hangs would use up the change's only chance.  The last one gets it anyway.
+    if (only_once && i + 1 < urls.size()) {
+      const auto pong = fetch({.url = url + "/pd/api/v1/ping", .timeout = timeout});
+      if (IsOutage(pong)) {
+        errors += "; " + OutageText(url, pong);
+        continue;
+      }
+    }
     const auto response = fetch({.method = method,
                                  .url = url + path,
                                  .body = body.is_null() ? "" : DumpJson(body, -1),
                                  .timeout = timeout});
-    if (!response.ok()) {
-      errors += fmt::format("; {}: {}", url, Message(response.status()));
-      continue;
+    if (!IsOutage(response)) {
+      *preferred = member;
+      return JsonOf(*response, url + path);
     }
-    nlohmann::json reply = nlohmann::json::parse(response->body, nullptr, false);
-    if (response->status == 200 && !reply.is_discarded()) return reply;
-    if (response->status == 200) return Internal("{}{} returned invalid JSON", url, path);
-    const absl::Status refusal = RefusalOf(*response);
-    // 503: this member knows no leader.  502: its leader did not answer, but may have made a
-    // change.
-    if (response->status != 503 && (response->status != 502 || method != "GET")) return refusal;
-    errors += fmt::format("; {}: {}", url, Message(refusal));
+    if (only_once && MayHaveRun(response)) {
+      return protocol::WithReason(
+          protocol::Reasons::OUTCOME_UNKNOWN,
+          Unavailable("the change may or may not have been made: {}", OutageText(url, response)));
+    }
+    errors += "; " + OutageText(url, response);
   }
   return Unavailable("no PD member answers{}", errors);
 }

@@ -4,7 +4,9 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
+#include <atomic>
 #include <chrono>
+#include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -25,7 +27,8 @@ struct PdApi {
       : fetch(std::move(send)), threads(waits), urls(std::move(members)), timeout(limit) {}
 
   // Asks one member after another until one answers, and gives its JSON.  A status other than 200
-  // is an error with PD's text.  `body` may be null.
+  // is an error with PD's text.  `body` may be null.  A change that may have been made is not sent
+  // again: the result is Unavailable, with the reason OUTCOME_UNKNOWN.
   absl::StatusOr<nlohmann::json> Call(const std::string& method, const std::string& path,
                                       const nlohmann::json& body) const;
   absl::StatusOr<nlohmann::json> Read(const std::string& path) const;
@@ -37,6 +40,10 @@ struct PdApi {
   Threads* threads;
   std::vector<std::string> urls;
   std::chrono::milliseconds timeout;
+  // For a caller whose changes all do no harm when they are made twice: those are sent again too.
+  bool changes_are_idempotent = false;
+  // The index in `urls` of the member that answered last, which is asked first.  Copies share it.
+  std::shared_ptr<std::atomic<size_t>> preferred = std::make_shared<std::atomic<size_t>>(0);
 };
 
 // For an answer other than 200: PermissionDenied for 403, Aborted for the reason TAKEN_OVER, and

@@ -16,16 +16,20 @@ namespace {
 
 using nlohmann::json;
 
-absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& endpoints,
+// Moves the endpoint that answers to the front, so that one that hangs costs only one timeout.
+absl::StatusOr<json> Get(http::Client* client, std::vector<std::string>* endpoints,
                          const std::string& path, std::chrono::milliseconds timeout) {
   std::string errors;
-  for (const std::string& endpoint : endpoints) {
+  for (std::string& endpoint : *endpoints) {
     const auto response = client->Fetch({.url = endpoint + path, .timeout = timeout});
     if (response.ok() && (response->status == 403 || response->status == 500))
       return RefusalOf(*response);
     if (response.ok() && response->status == 200) {
       json body = json::parse(response->body, nullptr, /*allow_exceptions=*/false);
-      if (!body.is_discarded()) return body;
+      if (!body.is_discarded()) {
+        std::swap(endpoint, endpoints->front());
+        return body;
+      }
       errors += fmt::format("; {}{} returned invalid JSON", endpoint, path);
     } else if (response.ok()) {
       errors += fmt::format("; {}{} answered {} {}", endpoint, path, response->status,
@@ -124,21 +128,21 @@ std::vector<MemberStatus> ParseMembers(const json& reply, const json& health) {
 }  // namespace
 
 absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
-                                                 const std::vector<std::string>& endpoints,
+                                                 std::vector<std::string> endpoints,
                                                  std::chrono::milliseconds timeout) {
-  ASSIGN_OR_RETURN(const json members, Get(client, endpoints, "/pd/api/v1/members", timeout));
-  ASSIGN_OR_RETURN(const json health, Get(client, endpoints, "/pd/api/v1/health", timeout));
+  ASSIGN_OR_RETURN(const json members, Get(client, &endpoints, "/pd/api/v1/members", timeout));
+  ASSIGN_OR_RETURN(const json health, Get(client, &endpoints, "/pd/api/v1/health", timeout));
   ClusterStatus status;
   status.cluster_id = NumberAt(MemberOf(members, "header"), "cluster_id");
   status.members = ParseMembers(members, health);
   // Before the first store has come PD answers 500 here: a cluster without stores.
-  const auto stores = Get(client, endpoints, "/pd/api/v1/stores", timeout);
+  const auto stores = Get(client, &endpoints, "/pd/api/v1/stores", timeout);
   if (!PdAnswered(stores.status(), 500)) status.stores_listed = stores.status();
   if (!stores.ok()) return status;
   for (const json& entry : MemberOf(*stores, "stores")) status.stores.push_back(ParseStore(entry));
   std::ranges::sort(status.stores, {}, &StoreStatus::id);
   status.warnings = WarningsAboutHistory(MemberOf(*stores, "stores"));
-  const json kinds = Get(client, endpoints, protocol::kKeyKindsPath, timeout).value_or(json());
+  const json kinds = Get(client, &endpoints, protocol::kKeyKindsPath, timeout).value_or(json());
   for (const char* kind : {"raw", "txn"}) {
     if (MemberOf(kinds, kind) == true) status.key_kinds.emplace_back(kind);
   }
@@ -149,7 +153,7 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
 }
 
 absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
-                                                         const std::vector<std::string>& endpoints,
+                                                         std::vector<std::string> endpoints,
                                                          std::string start,
                                                          const std::string& end) {
   constexpr std::chrono::seconds kPageTimeout{10};
@@ -157,7 +161,7 @@ absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
   for (;;) {
     const std::string path = fmt::format(
         "/pd/api/v1/regions/key?format=hex&limit=1000&key={}&end_key={}", Hex(start), Hex(end));
-    ASSIGN_OR_RETURN(const json page, Get(client, endpoints, path, kPageTimeout));
+    ASSIGN_OR_RETURN(const json page, Get(client, &endpoints, path, kPageTimeout));
     std::string next;
     for (const json& region : MemberOf(page, "regions")) {
       const auto key = [&](const char* name) { return Unhex(TextAt(region, name)).value_or(""); };

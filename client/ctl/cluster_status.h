@@ -54,7 +54,7 @@ struct ClusterStatus {
 // Asks the first endpoint that answers ("http://127.0.0.1:2379").  Unavailable names them all.
 // `timeout` is that of one question to one endpoint.
 absl::StatusOr<ClusterStatus> FetchClusterStatus(
-    http::Client* client, const std::vector<std::string>& endpoints,
+    http::Client* client, std::vector<std::string> endpoints,
     std::chrono::milliseconds timeout = std::chrono::milliseconds(3'000));
 
 // A region's first key and PD's estimate of its size.
@@ -65,7 +65,7 @@ struct RegionSize {
 
 // The regions that overlap [start, end), in order; "" as the end means no bound.
 absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
-                                                         const std::vector<std::string>& endpoints,
+                                                         std::vector<std::string> endpoints,
                                                          std::string start, const std::string& end);
 
 // Columns: store, state, address, leaders, regions, size, capacity; then the members, the data that

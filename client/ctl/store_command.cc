@@ -130,7 +130,6 @@ absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& typed)
   const absl::Status safe = RetryWhileUnavailable(
       &PosixThreads(), std::chrono::seconds(command.wait_seconds), [&]() -> absl::Status {
         answer = AskOkToStop(pd, command);
-        if (PdAnswered(answer.status(), 503)) return Unavailable("PD is busy");
         RETURN_IF_ERROR(answer.status());
         return MemberOf(*answer, "ok") == true ? absl::OkStatus() : Unavailable("not yet");
       });

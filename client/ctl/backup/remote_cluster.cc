@@ -77,7 +77,11 @@ class RemoteCluster final : public ClusterPort {
       &strand_,
       &clock_};
   http::Client http_{options_.Http()};
-  const PdApi rest_{&http_, options_.Urls(), options_.timeout()};
+  const PdApi rest_ = [this] {
+    PdApi api(&http_, options_.Urls(), options_.timeout());
+    api.changes_are_idempotent = true;  // They are what an interrupted run repeats too.
+    return api;
+  }();
 
   Mutex mutex_;
   std::unique_ptr<RawClient> raw_ ABSL_GUARDED_BY(mutex_);

@@ -60,7 +60,9 @@ class SimClusterPort final : public client::ClusterPort {
         driver_({.pd_endpoints = {pd}}, {}, {channels_.get()}, strand_.get(), machine->clock(),
                 random_),
         rest_(std::bind_front(&SimClusterPort::Fetch, this, pd), threads, {""},
-              std::chrono::seconds(10)) {}
+              std::chrono::seconds(10)) {
+    rest_.changes_are_idempotent = true;  // As in tikv-ctl.
+  }
 
   Threads& threads() override { return threads_; }
   pdchannel::PdChannel& pd() override { return driver_.pd(); }
@@ -117,7 +119,7 @@ class SimClusterPort final : public client::ClusterPort {
   rpc::SimChannelPool network_;
   const std::unique_ptr<rpc::ChannelPool> channels_;
   client::TxnDriver driver_;
-  const client::PdApi rest_;
+  client::PdApi rest_;
   std::unique_ptr<client::DriverCluster> watched_;
 };
 
