@@ -5,16 +5,25 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <cstdint>
+#include <optional>
+
 namespace tikv {
 
-// Whether the client of a new connection has closed its side and what it said has waited for long.
-// A server that is behind would do nothing but answer such clients, and stay behind.
-inline bool ClientGaveUp(int fd) {
-  constexpr uint32_t kLongMs = 250;
+// How long ago the last data came, if the client has closed its side or reset the connection.
+inline std::optional<uint32_t> SilenceOfClosedClientMs(int fd) {
   tcp_info info{};
   socklen_t size = sizeof(info);
-  return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         info.tcpi_state == TCP_CLOSE_WAIT && info.tcpi_last_data_recv > kLongMs;
+  if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  if (info.tcpi_state != TCP_CLOSE_WAIT && info.tcpi_state != TCP_CLOSE) return std::nullopt;
+  return info.tcpi_last_data_recv;
+}
+
+// Whether the client has closed its side and what it said has waited for long.  A server that is
+// behind would do nothing but answer such clients, and stay behind.
+inline bool ClientGaveUp(int fd) {
+  constexpr uint32_t kLongMs = 250;
+  return SilenceOfClosedClientMs(fd) > kLongMs;
 }
 
 }  // namespace tikv

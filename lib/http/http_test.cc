@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <list>
+#include <optional>
 #include <semaphore>
 #include <thread>
 
@@ -64,6 +65,10 @@ class Wire {
     char byte;
     return recv(fd_, &byte, 1, 0) == 0;
   }
+  void ResetOnClose() {
+    const linger none{.l_onoff = 1, .l_linger = 0};
+    setsockopt(fd_, SOL_SOCKET, SO_LINGER, &none, sizeof(none));
+  }
   int Release() { return std::exchange(fd_, -1); }
   // Waits until one of them has something to read.
   static Wire& First(Wire& a, Wire& b) {
@@ -99,7 +104,8 @@ class HttpTest : public ::testing::Test {
     router_.Handle("GET", "/later", [](Request, Responder r) {
       std::thread([r = std::move(r)]() mutable { r.Send(Response::Text(200, "later")); }).detach();
     });
-    router_.Handle("GET", "/never", [this](Request, Responder r) {
+    router_.Handle("GET", "/never", [this](Request q, Responder r) {
+      client_left_ = std::move(q.client_left);
       held_ = std::make_unique<Responder>(std::move(r));
       holding_.release();
     });
@@ -108,7 +114,7 @@ class HttpTest : public ::testing::Test {
       go_on_.acquire();
       r.Send(Response::Text(200, ""));
     });
-    router_.Handle("GET", "/count", [this](Request, Responder r) {
+    router_.Handle("*", "/count", [this](Request, Responder r) {
       r.Send(Response::Text(200, fmt::format("{}", ++count_)));
     });
     Start({});
@@ -130,6 +136,7 @@ class HttpTest : public ::testing::Test {
   }
 
   std::unique_ptr<Responder> held_;
+  std::function<bool()> client_left_;  // Of the held request.
   std::binary_semaphore holding_{0}, paused_{0}, go_on_{0};
   int count_ = 0;  // The server's.
   PosixClock clock_;
@@ -251,6 +258,35 @@ TEST_F(HttpTest, WhoGaveUpWhileWaitingIsNotServed) {
   usleep(300'000);  // Longer than anybody may have waited who closes.
   go_on_.release();
   EXPECT_EQ(Get("/count").body, "1");
+}
+
+TEST_F(HttpTest, AChangeOnAReusedConnectionIsNotMadeAfterItsClientGaveUp) {
+  std::list<Wire> clients;
+  for (int i = 0; i < 2; ++i) {
+    clients.emplace_back(port_).Say("GET /hello HTTP/1.1\r\n\r\n");
+    clients.back().ReadUntil("hello");
+  }
+  Wire busy(port_);
+  busy.Say("GET /pause HTTP/1.1\r\n\r\n");
+  paused_.acquire();
+  for (Wire& client : clients) client.Say("POST /count HTTP/1.1\r\n\r\n");
+  clients.back().ResetOnClose();
+  clients.clear();
+  usleep(300'000);  // As above.
+  go_on_.release();
+  EXPECT_EQ(Get("/count").body, "1");
+}
+
+TEST_F(HttpTest, AHandlerSeesItsClientLeave) {
+  std::optional<Wire> client(std::in_place, port_);
+  client->Say("GET /never HTTP/1.1\r\n\r\n");
+  holding_.acquire();
+  EXPECT_FALSE(client_left_());
+  client.reset();
+  while (!client_left_()) std::this_thread::yield();
+  held_.reset();
+  server_.reset();
+  EXPECT_TRUE(client_left_());
 }
 
 TEST_F(HttpTest, AFloodIsRefusedAndItsNeighbourServed) {

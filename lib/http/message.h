@@ -1,6 +1,7 @@
 // HTTP requests and responses as plain values.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +27,8 @@ struct Request {
   std::string peer;              // "127.0.0.1:4711"
   std::string certificate_name;  // In the client's certificate (lib/tls/peer.h); "" without one.
   std::vector<std::string> alt_names;  // Its subject alternative names.
+  // Whether the client has closed its side of the connection by now.  Thread-safe.
+  std::function<bool()> client_left = [] { return false; };
 
   // The first value of a query parameter.
   std::optional<std::string_view> Query(std::string_view name) const;

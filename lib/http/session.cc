@@ -10,6 +10,7 @@
 #include <boost/beast/http/string_body.hpp>
 #include <deque>
 
+#include "lib/base/mutex.h"
 #include "lib/base/socket.h"
 #include "lib/http/adopted_tls.h"
 #include "lib/http/asio_tls.h"
@@ -52,6 +53,26 @@ std::string OriginForm(std::string_view target) {
   return fmt::format("{}{}", target.starts_with('/') ? "" : "/", target);
 }
 
+// Lets any thread look at a connection's socket.
+class SocketObserver {
+ public:
+  explicit SocketObserver(int fd) : fd_(fd) {}
+
+  // Before the socket is closed, since its number may then be reused.
+  void Detach() {
+    const MutexLock lock(&mutex_);
+    fd_ = -1;
+  }
+  bool ClientLeft() {
+    const MutexLock lock(&mutex_);
+    return fd_ < 0 || SilenceOfClosedClientMs(fd_).has_value();
+  }
+
+ private:
+  Mutex mutex_;
+  int fd_ ABSL_GUARDED_BY(mutex_);
+};
+
 // Stream: Socket, or TLS over it.  Keeps itself alive through its pending operations and
 // through `self_` while a handler works.
 template <class Stream>
@@ -64,6 +85,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     SetWaiting(true);
   }
   ~Session() override {
+    observer_->Detach();
     core_->sessions.erase(this);
     SetWaiting(false);
     core_->unfinished_bytes -= body_bytes_;
@@ -91,6 +113,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     closed_ = true;
     SetWaiting(false);
     deadline_.Clear();
+    observer_->Detach();
     Error ignored;
     socket().close(ignored);
     self_ = nullptr;  // `queue_` stays: TLS may yet go on with a write that is under way.
@@ -261,7 +284,11 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   void OnTurn(bool admitted) {
     if (closed_) return;
     ForgetBody();
-    if (std::exchange(first_, false) && ClientGaveUp(socket().native_handle())) return Close();
+    // A later read may just have waited in a pipeline.  A change that is made after its client has
+    // given up, as after a pause of this process, could undo newer ones.
+    const bool read = head_request_ || parser_->get().method() == bhttp::verb::get;
+    if ((std::exchange(first_, false) || !read) && ClientGaveUp(socket().native_handle()))
+      return Close();
     if (admitted) return Serve();
     parser_.reset();  // With the body: the connection may stay for long.
     Response busy = Response::Text(503, "server is busy: too many requests of this kind\n");
@@ -281,6 +308,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     request.peer = peer_;
     request.certificate_name = client_.name;
     request.alt_names = client_.alt_names;
+    request.client_left = [observer = observer_] { return observer->ClientLeft(); };
     self_ = this->shared_from_this();
     // The handler may answer on any thread, and after the connection has gone.
     auto send = [core = core_, weak = this->weak_from_this()](Response response) {
@@ -354,6 +382,8 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   const std::string peer_;
   tls::Peer client_;
   Stream stream_;
+  const std::shared_ptr<SocketObserver> observer_ =
+      std::make_shared<SocketObserver>(socket().native_handle());
   Deadline deadline_{core_->io, [this] { this->shared_from_this()->Close(); }};
   beast::flat_buffer buffer_;
   std::optional<bhttp::request_parser<bhttp::string_body>> parser_;
@@ -363,7 +393,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   std::optional<std::list<SessionBase*>::iterator> waiting_at_;
   size_t head_room_ = 0;  // Of the request that is being read, as the next.
   size_t body_bytes_ = 0;
-  bool first_ = true;  // Request; later ones may have waited for the answers before.
+  bool first_ = true;  // Request.
   bool closed_ = false;
   bool keep_alive_ = false;
   bool head_request_ = false;

@@ -6,6 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
 #include "pd/meta/reserved_keys.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -192,7 +193,9 @@ absl::Status AccessRegistry::CheckGrants(const LockedState& state,
 
 absl::Status AccessRegistry::CheckWritable(const LockedState& state) const {
   if (table_.lost()) {
-    return Unavailable("PD was rebuilt, and waits for a store's copy of the access table");
+    return protocol::WithReason(
+        protocol::Reasons::TEMPORARY,
+        Unavailable("PD was rebuilt, and waits for a store's copy of the access table"));
   }
   // Once there is a table, an old store must not keep anybody from revoking a grant.
   return CheckFeatureFormat("access control", kAccessControlFormat,

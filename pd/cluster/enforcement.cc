@@ -5,6 +5,7 @@
 #include "lib/base/cluster_format.h"
 #include "pd/cluster/forced_records.h"
 #include "pd/meta/meta_store.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 
@@ -82,7 +83,9 @@ absl::Status Enforcement::CheckAuthentication(const LockedState& state) const {
     if (last != nullptr) return FailedPrecondition("{} on store {}", kNeeds, id);
     if (state->access.mode() != AccessTable::OFF) continue;  // An earlier leader has checked.
     if (IsConnected(state, store)) {
-      return Unavailable("store {} has not reported to this PD leader yet: try again", id);
+      return protocol::WithReason(
+          protocol::Reasons::TEMPORARY,
+          Unavailable("store {} has not reported to this PD leader yet: try again", id));
     }
     return FailedPrecondition("{}, and store {} is unreachable: start or remove it", kNeeds, id);
   }
@@ -94,7 +97,9 @@ absl::Status Enforcement::CheckTableIsNewest(const LockedState& state) const {
   for (const uint64_t id : Lagging(state).connected) {
     const Confirmation* last = Of(id);
     if (last == nullptr ? forced : last->table_version > state->access.version()) {
-      return Unavailable("store {} may have a newer access table than PD: try again", id);
+      return protocol::WithReason(
+          protocol::Reasons::TEMPORARY,
+          Unavailable("store {} may have a newer access table than PD: try again", id));
     }
   }
   return absl::OkStatus();

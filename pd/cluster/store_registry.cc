@@ -10,6 +10,7 @@
 #include "pd/schedule/feasibility.h"
 #include "pd/schedule/filter.h"
 #include "proto/extension_fields.h"
+#include "protocol/reason.h"
 
 namespace tikv::pd {
 namespace {
@@ -80,7 +81,9 @@ void StoreRegistry::ForgetTombstones(Done done) {
   constexpr size_t kMaxPerCall = 60;  // They take one transaction.
   const auto forget = [&](const LockedState& state,
                           MetaOps* ops) -> absl::StatusOr<std::vector<uint64_t>> {
-    if (state->loading) return Unavailable("regions are still being loaded");
+    if (state->loading)
+      return protocol::WithReason(protocol::Reasons::TEMPORARY,
+                                  Unavailable("regions are still being loaded"));
     std::vector<uint64_t> empty, occupied;
     for (const auto& [id, store] : stores_.all()) {
       if (!store.removed()) continue;

@@ -55,7 +55,6 @@ bool HoldsClaim(meta::MetaStore* meta, HttpCall* call) {
   const auto token = call->request().Header(protocol::kClaimHeader);
   const absl::Status held = token ? CheckRestoreClaim(meta, *token) : absl::OkStatus();
   if (held.ok()) return true;
-  call->DeclareReason(protocol::DeclaredReason(held));
   call->Error(held, 409);
   return false;
 }
@@ -75,10 +74,11 @@ http::ClientRequest RequestToLeader(const http::Request& request, const meta::Me
   out.headers.emplace_back(kRedirector, host.meta->Self().name);
   out.headers.push_back(access::CallerHeader(request.certificate_name));
   // A leader that hangs or has lost its machine refuses nothing: only the election shows it.
-  out.still_wanted = [&host, deadline, id = leader.id, name = leader.name,
-                      read = IsRead(request)](bool sent) -> absl::Status {
+  out.still_wanted = [&host, deadline, id = leader.id, name = leader.name, read = IsRead(request),
+                      client_left = request.client_left](bool sent) -> absl::Status {
     if (!read && sent) return absl::OkStatus();  // Only that member knows the outcome.
-    if (!read && host.clock->Now() >= deadline) return Unavailable("no connection to {}", name);
+    if (!read && (host.clock->Now() >= deadline || client_left()))
+      return Unavailable("no connection to {}", name);
     const std::optional<meta::Member> current = host.meta->Leader();
     if (!current || current->id != id) return Unavailable("{} is no longer the leader", name);
     return absl::OkStatus();
@@ -185,6 +185,7 @@ void HttpCall::Error(const absl::Status& s, int other) {
   if (absl::IsOutOfRange(s)) status = 410;
   if (absl::IsInvalidArgument(s)) status = 400;
   if (absl::IsUnavailable(s)) status = 503;
+  if (reason_ == protocol::Reasons::UNDECLARED) reason_ = protocol::DeclaredReason(s);
   Message(tikv::Message(s), status);
 }
 
@@ -279,15 +280,14 @@ void Api::Redirect(const CallPtr& call) {
   Forward(call, cluster().host().clock->Now() + kRedirectPatience);
 }
 
-// The deadline also keeps a change that a paused leader refuses much later from being made then,
-// when its caller has given up and may have made newer ones.
+// A change is not passed on late, or once its client has left: that may have made newer ones.
 void Api::Forward(const CallPtr& call, MonotonicTime deadline) {
   const Host& host = cluster().host();
   // The executor outlives the HTTP client, and stops before this object is destroyed.
   const auto retry = [this, call, deadline, &host] {
     if (host.clock->Now() >= deadline) return false;
-    host.executor->PostAfter(kRedirectPause, [this, call, deadline, &host] {
-      if (host.clock->Now() >= deadline + kRedirectPatience)  // This member was paused itself.
+    host.executor->PostAfter(kRedirectPause, [this, call, deadline] {
+      if (!IsRead(call->request()) && call->request().client_left())
         return RefuseForNow("no leader", call.get());
       if (!cluster().serving()) return Forward(call, deadline);
       // Leads itself by now: from the start, as if it had just come in.

@@ -69,7 +69,7 @@ class HttpCall {
   // 400 {"code":"input","msg":...}: how typed readers refuse a body.
   void InputError(std::string_view text);
   // The text as a JSON string, the HTTP status by the code of `s`: NotFound 404, OutOfRange 410,
-  // InvalidArgument 400, Unavailable 503, else `other`.
+  // InvalidArgument 400, Unavailable 503, else `other`.  It declares the reason of `s`.
   void Error(const absl::Status& s, int other = 500);
   void Raw(int status, std::string content_type, std::string body);
   // Call it before the reply, which then has protocol::kReasonHeader.

@@ -44,6 +44,14 @@ TEST(HttpCallTest, TakesJsonOfSaneDepthOnly) {
   EXPECT_EQ(answer.status, 400);
 }
 
+TEST(HttpCallTest, AnErrorDeclaresItsReason) {
+  http::Response answer;
+  HttpCall({}, http::Responder([&answer](http::Response r) { answer = std::move(r); }))
+      .Error(protocol::WithReason(protocol::Reasons::TEMPORARY, absl::UnavailableError("not yet")));
+  EXPECT_EQ(answer.status, 503);
+  EXPECT_EQ(http::FindHeader(answer.headers, protocol::kReasonHeader), "TEMPORARY");
+}
+
 // The leader answers "Expect" with a 100 of its own, which the client would get as the reply.
 TEST(ApiTest, AFollowerKeepsWhatIsOfItsOwnConnection) {
   const http::Headers received = {{"host", "pd-1:2379"},
@@ -189,6 +197,22 @@ TEST_F(RoutesTest, AChangeThatFindsNoLeaderIsDeclaredSafeToRepeat) {
   sim_.RunFor(std::chrono::seconds(4));
   EXPECT_EQ(answer.status, 503);
   EXPECT_EQ(http::FindHeader(answer.headers, protocol::kReasonHeader), "TEMPORARY");
+}
+
+TEST_F(RoutesTest, AChangeThatWaitsForALeaderIsDroppedOnceItsClientHasLeft) {
+  Bootstrap();
+  for (const bool left : {true, false}) {
+    meta_.Lead(false);
+    sim_.RunReady();
+    router_.Route({.method = "POST",
+                   .target = "/pd/api/v1/store/1/label",
+                   .body = R"({"zone": "late"})",
+                   .client_left = [left] { return left; }},
+                  http::Responder([](http::Response) {}));
+    meta_.Lead(true);
+    sim_.RunFor(std::chrono::seconds(1));
+    EXPECT_EQ(Ask("GET", "/pd/api/v1/store/1").body.contains("late"), !left);
+  }
 }
 
 TEST_F(RoutesTest, OneBrokenConnectionDoesNotKeepAStoreFromStopping) {

@@ -261,7 +261,6 @@ absl::Status StartSettingBarrier(Api& api, const CallPtr& call, const GcFields& 
       place.scope, place.kind, id, ts, ttl_s, api.cluster().NowMs() / 1000,
       [call, id](const absl::StatusOr<ServiceSafePoint>& point) {
         if (point.ok()) return call->Reply(BarrierJson(id, *point));
-        call->DeclareReason(protocol::DeclaredReason(point.status()));
         call->Error(point.status());
       });
   return absl::OkStatus();

@@ -140,7 +140,9 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     for (const uint64_t id : stopping_) {
       if (state.stores.Find(StoreId(id)) == nullptr) return NotFound("store {} not found", id);
     }
-    if (!state.regions.Covered()) return Unavailable("PD does not know all regions yet");
+    if (!state.regions.Covered())
+      return protocol::WithReason(protocol::Reasons::TEMPORARY,
+                                  Unavailable("PD does not know all regions yet"));
     const int64_t now = api_.cluster().NowMs();
     for (const auto& [id, store] : state.stores.all()) {
       if (!store.removed()) stores_.push_back(id);
@@ -245,8 +247,10 @@ void RegisterStopRoutes(Api& routes) {
                    if (api.context().channels == nullptr)
                      return call->Message("this PD cannot reach the stores", 501);
                    std::shared_ptr<void> slot(nullptr, [running](void*) { --*running; });
-                   if (++*running > kMaxSurveys)
+                   if (++*running > kMaxSurveys) {
+                     call->DeclareReason(protocol::Reasons::TEMPORARY);
                      return call->Message("too many of these requests are running", 503);
+                   }
                    std::make_shared<StopSurvey>(&api, call, std::move(slot))->Start(reserve);
                  });
   }
