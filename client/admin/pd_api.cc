@@ -79,8 +79,8 @@ absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std:
   for (size_t i = 0; i < urls.size(); ++i) {
     const size_t member = (first + i) % urls.size();
     const std::string& url = urls[member];
-    // A member that hangs would use up the change's only chance.  The last one gets it anyway.
-    if (only_once && i + 1 < urls.size()) {
+    // A member that hangs, or refuses our certificate, would leave the change's outcome unknown.
+    if (only_once) {
       const auto pong = fetch({.url = url + "/pd/api/v1/ping", .timeout = timeout});
       if (IsOutage(pong)) {
         errors += "; " + OutageText(url, pong);
@@ -148,9 +148,13 @@ absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
                                    absl::FunctionRef<absl::Status()> attempt) {
   constexpr Duration kMinPause = std::chrono::milliseconds(50), kMaxPause = 10 * kMinPause;
   const MonotonicTime deadline = threads->clock().Now() + limit;
+  absl::Status undetermined;
   for (Duration pause = kMinPause;; pause = std::min(2 * pause, kMaxPause)) {
     absl::Status status = attempt();
-    if (!absl::IsUnavailable(status) || threads->clock().Now() >= deadline) return status;
+    if (!absl::IsUnavailable(status)) return status;
+    if (protocol::DeclaredReason(status) == protocol::Reasons::OUTCOME_UNKNOWN)
+      undetermined = status;
+    if (threads->clock().Now() >= deadline) return undetermined.ok() ? status : undetermined;
     threads->Sleep(pause);
   }
 }

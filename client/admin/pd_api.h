@@ -51,7 +51,8 @@ struct PdApi {
 absl::Status RefusalOf(const http::Response& response);
 bool PdAnswered(const absl::Status& status, int http_status);
 
-// Returns the first other result, or the last one after `limit`.
+// Returns the first other result, or the last one after `limit`.  Later failures do not hide one
+// with the reason OUTCOME_UNKNOWN.
 absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
                                    absl::FunctionRef<absl::Status()> attempt);
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "lib/env/posix/threads.h"
 #include "protocol/reason.h"
 
 namespace tikv::client {
@@ -79,6 +80,23 @@ TEST_F(PdApiTest, SendsNoChangeToAMemberThatHangsAndWaitsForItOnlyOnce) {
   EXPECT_TRUE(Change().ok());
   EXPECT_TRUE(pd_.Read("/y").ok());
   EXPECT_THAT(requests_, ElementsAre("hanging GET", "b/x", "b/y"));
+}
+
+TEST_F(PdApiTest, KnowsThatAChangeWasNotMadeIfTheOnlyMemberRefusesConnections) {
+  pd_.urls = {"a"};
+  failures_ = {{"a/pd/api/v1/ping", absl::UnavailableError("receive: certificate required")}};
+  EXPECT_EQ(protocol::DeclaredReason(Change()), protocol::Reasons::UNDECLARED);
+  EXPECT_THAT(requests_, ElementsAre());
+}
+
+TEST(RetryWhileUnavailableTest, RemembersAnUnknownOutcome) {
+  const absl::Status unknown =
+      protocol::WithReason(protocol::Reasons::OUTCOME_UNKNOWN, absl::UnavailableError("timed out"));
+  int attempts = 0;
+  EXPECT_EQ(RetryWhileUnavailable(
+                &PosixThreads(), std::chrono::milliseconds(100),
+                [&] { return ++attempts == 1 ? unknown : absl::UnavailableError("no leader"); }),
+            unknown);
 }
 
 }  // namespace

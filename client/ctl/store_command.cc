@@ -9,6 +9,7 @@
 #include "lib/config/units.h"
 #include "lib/env/posix/threads.h"
 #include "lib/http/message.h"
+#include "protocol/reason.h"
 
 namespace tikv::client {
 namespace {
@@ -133,6 +134,12 @@ absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& typed)
         RETURN_IF_ERROR(answer.status());
         return MemberOf(*answer, "ok") == true ? absl::OkStatus() : Unavailable("not yet");
       });
+  if (protocol::DeclaredReason(safe) == protocol::Reasons::OUTCOME_UNKNOWN) {
+    return protocol::WithReason(
+        protocol::Reasons::OUTCOME_UNKNOWN,
+        Unavailable("{}\nDo not stop the store. To end a reservation: tikv-ctl store release {}",
+                    Message(safe), command.holder));
+  }
   RETURN_IF_ERROR(answer.status());
   std::string text = DescribeStop(*answer);
   if (safe.ok() && command.reserve_seconds > 0) {
