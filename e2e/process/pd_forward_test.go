@@ -1,6 +1,13 @@
 package process
 
 import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +18,7 @@ import (
 	"e2e/process/cluster"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // A follower that forwards to a member that does not lead yet, or no longer does, tries again.
@@ -100,4 +108,41 @@ func TestPDMembersDropAChangeThatAPausedLeaderHeld(t *testing.T) {
 	var schedule map[string]any
 	await(t, "the settings", func() bool { return cluster.Call("GET", follower, path, "", &schedule) == nil })
 	assert.EqualValues(t, 8, schedule["leader-schedule-limit"])
+}
+
+// The pause is meant to end before an election, so that the leader itself finds the change when it resumes.
+func TestPDMembersDropAChangeWhoseClientHasLeft(t *testing.T) {
+	const path = "/pd/api/v1/config/schedule"
+	c := start(t, 3, 1)
+	paused := leader(t, c)
+	follower := c.PDs[(slices.Index(c.PDs, paused)+1)%3].Addrs[0]
+	conn, err := net.Dial("tcp", follower)
+	require.NoError(t, err)
+	defer conn.Close()
+	request, err := http.NewRequest("POST", "http://"+follower+path, strings.NewReader(`{"leader-schedule-limit": 7}`))
+	require.NoError(t, err)
+	paused.Pause()
+	defer paused.Resume()
+	require.NoError(t, request.Write(conn))
+	// Closing only this side shows when the follower is done with the request.
+	require.NoError(t, conn.(*net.TCPConn).CloseWrite())
+	answer := make(chan []byte, 1)
+	go func() {
+		text, _ := io.ReadAll(conn)
+		answer <- text
+	}()
+	await(t, "the follower to close its side too", func() bool { return len(answer) > 0 || hasClosedClient(t, paused.Direct()) })
+	time.Sleep(300 * time.Millisecond) // A server takes a client for gone only after its request has waited.
+	paused.Resume()
+	assert.NotContains(t, string(<-answer), "200 OK")
+	var schedule map[string]any
+	await(t, "the settings", func() bool { return cluster.Call("GET", follower, path, "", &schedule) == nil })
+	assert.NotEqualValues(t, 7, schedule["leader-schedule-limit"])
+}
+
+// hasClosedClient tells whether a connection to this address is in the state CLOSE_WAIT.
+func hasClosedClient(t *testing.T, address string) bool {
+	table, err := os.ReadFile("/proc/net/tcp")
+	require.NoError(t, err)
+	return regexp.MustCompile(fmt.Sprintf(`:%04X \w+:\w+ 08 `, netip.MustParseAddrPort(address).Port())).Match(table)
 }

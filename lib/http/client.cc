@@ -93,7 +93,8 @@ template <class Stream>
 class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetcher<Stream>> {
   static constexpr bool kTls = !std::is_same_v<Stream, beast::tcp_stream>;
   static constexpr std::chrono::milliseconds kConnectAttempt{1'500};
-  static constexpr std::chrono::milliseconds kWantedInterval{100};
+  static constexpr std::chrono::milliseconds kCheckInterval{100};
+  enum class Progress : uint8_t { kConnecting, kWriting, kWritten };
 
  public:
   template <class... Args>
@@ -104,6 +105,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
         timeout_(request.timeout),
         deadline_(asio::steady_timer::clock_type::now() + timeout_),
         still_wanted_(std::move(request.still_wanted)),
+        half_close_(std::move(request.half_close)),
         done_(std::move(done)),
         resolver_(core_->io),
         timer_(core_->io),
@@ -131,8 +133,8 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   }
 
   void ArmTimer() {
-    const auto next_check = asio::steady_timer::clock_type::now() + kWantedInterval;
-    timer_.expires_at(still_wanted_ ? std::min(next_check, deadline_) : deadline_);
+    const auto next_check = asio::steady_timer::clock_type::now() + kCheckInterval;
+    timer_.expires_at(still_wanted_ || half_close_ ? std::min(next_check, deadline_) : deadline_);
     timer_.async_wait([weak = this->weak_from_this()](Error error) {
       if (const auto self = weak.lock(); !error && self != nullptr && self->done_) self->OnTimer();
     });
@@ -141,7 +143,10 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   void OnTimer() {
     if (timer_.expiry() == deadline_)
       return Finish(DeadlineExceeded("{}: no answer within {} ms", Origin(), timeout_.count()));
-    absl::Status wanted = still_wanted_(sent_);
+    if (Error ignored; progress_ == Progress::kWritten && half_close_ && half_close_())
+      beast::get_lowest_layer(stream_).socket().shutdown(tcp::socket::shutdown_send, ignored);
+    absl::Status wanted =
+        still_wanted_ ? still_wanted_(progress_ != Progress::kConnecting) : absl::OkStatus();
     wanted.ok() ? ArmTimer() : Finish(std::move(wanted));
   }
 
@@ -186,13 +191,14 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   }
 
   void Write() {
-    sent_ = true;
+    progress_ = Progress::kWriting;
     bhttp::async_write(stream_, message_, [self = this->shared_from_this()](Error error, size_t) {
       error ? self->Fail("send", error) : self->Read();
     });
   }
 
   void Read() {
+    progress_ = Progress::kWritten;
     parser_.body_limit(core_->options.max_body_bytes);
     if (message_.method() == bhttp::verb::head) parser_.skip(true);
     ReadHead();
@@ -242,7 +248,7 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
 
   void Finish(absl::StatusOr<Response> result) {
     if (!done_) return;
-    if (!sent_) {
+    if (progress_ == Progress::kConnecting) {
       absl::Status error = result.status();
       error.SetPayload(kNeverSentPayload, absl::Cord());
       result = std::move(error);
@@ -260,7 +266,8 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   const std::chrono::milliseconds timeout_;
   const asio::steady_timer::time_point deadline_;
   const std::function<absl::Status(bool sent)> still_wanted_;
-  bool sent_ = false;
+  const std::function<bool()> half_close_;
+  Progress progress_ = Progress::kConnecting;
   Callback<absl::StatusOr<Response>> done_;
   bhttp::request<bhttp::string_body> message_;
   bhttp::response_parser<bhttp::string_body> parser_;

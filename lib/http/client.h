@@ -37,6 +37,9 @@ struct ClientRequest {
   // If set, it is called on the I/O thread every 100 ms, with whether sending has begun.  An error
   // ends the request, and is its result.
   std::function<absl::Status(bool sent)> still_wanted;
+  // If set, it is called likewise once the request is written.  True closes our side of the
+  // connection, which is how a proxy passes on that its own client has; an answer can still come.
+  std::function<bool()> half_close;
 };
 
 // Whether a request with this result failed before any of it was sent, so that repeating it is

@@ -81,6 +81,23 @@ TEST(HttpClient, EndsARequestThatIsNoLongerWanted) {
   }
 }
 
+TEST(HttpClient, TakesAnAnswerAfterItHasClosedItsSide) {
+  Door door;
+  std::thread server([&] {
+    const int fd = door.Accept();
+    for (char byte; recv(fd, &byte, 1, 0) > 0;) {
+    }
+    constexpr std::string_view kAnswer = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nlate";
+    send(fd, kAnswer.data(), kAnswer.size(), MSG_NOSIGNAL);
+    close(fd);
+  });
+  const auto response = Client().Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
+                                        .timeout = std::chrono::minutes(1),
+                                        .half_close = [] { return true; }});
+  server.join();
+  EXPECT_EQ(response.value_or(Response()).body, "late");
+}
+
 TEST(HttpClient, TimesOutARequestThatIsStillWanted) {
   Door door;
   const auto response = Client().Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port()),

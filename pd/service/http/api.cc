@@ -73,6 +73,7 @@ http::ClientRequest RequestToLeader(const http::Request& request, const meta::Me
                           .timeout = std::chrono::seconds(30)};
   out.headers.emplace_back(kRedirector, host.meta->Self().name);
   out.headers.push_back(access::CallerHeader(request.certificate_name));
+  out.half_close = request.client_left;  // So that a leader that is behind drops the request too.
   // A leader that hangs or has lost its machine refuses nothing: only the election shows it.
   out.still_wanted = [&host, deadline, id = leader.id, name = leader.name, read = IsRead(request),
                       client_left = request.client_left](bool sent) -> absl::Status {
