@@ -96,9 +96,9 @@ absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std:
       return JsonOf(*response, url + path);
     }
     if (only_once && MayHaveRun(response)) {
-      return protocol::WithReason(
-          protocol::Reasons::OUTCOME_UNKNOWN,
-          Unavailable("the change may or may not have been made: {}", OutageText(url, response)));
+      return protocol::WithReason(protocol::Reasons::OUTCOME_UNKNOWN,
+                                  absl::UnknownError("the change may or may not have been made: " +
+                                                     OutageText(url, response)));
     }
     errors += "; " + OutageText(url, response);
   }
@@ -148,13 +148,9 @@ absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
                                    absl::FunctionRef<absl::Status()> attempt) {
   constexpr Duration kMinPause = std::chrono::milliseconds(50), kMaxPause = 10 * kMinPause;
   const MonotonicTime deadline = threads->clock().Now() + limit;
-  absl::Status undetermined;
   for (Duration pause = kMinPause;; pause = std::min(2 * pause, kMaxPause)) {
     absl::Status status = attempt();
-    if (!absl::IsUnavailable(status)) return status;
-    if (protocol::DeclaredReason(status) == protocol::Reasons::OUTCOME_UNKNOWN)
-      undetermined = status;
-    if (threads->clock().Now() >= deadline) return undetermined.ok() ? status : undetermined;
+    if (!absl::IsUnavailable(status) || threads->clock().Now() >= deadline) return status;
     threads->Sleep(pause);
   }
 }

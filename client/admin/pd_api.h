@@ -28,7 +28,7 @@ struct PdApi {
 
   // Asks one member after another until one answers, and gives its JSON.  A status other than 200
   // is an error with PD's text.  `body` may be null.  A change that may have been made is not sent
-  // again: the result is Unavailable, with the reason OUTCOME_UNKNOWN.
+  // again: the result is Unknown, which nobody retries, with the reason OUTCOME_UNKNOWN.
   absl::StatusOr<nlohmann::json> Call(const std::string& method, const std::string& path,
                                       const nlohmann::json& body) const;
   absl::StatusOr<nlohmann::json> Read(const std::string& path) const;
@@ -51,8 +51,7 @@ struct PdApi {
 absl::Status RefusalOf(const http::Response& response);
 bool PdAnswered(const absl::Status& status, int http_status);
 
-// Returns the first other result, or the last one after `limit`.  Later failures do not hide one
-// with the reason OUTCOME_UNKNOWN.
+// Returns the first other result, or the last one after `limit`.
 absl::Status RetryWhileUnavailable(Threads* threads, Duration limit,
                                    absl::FunctionRef<absl::Status()> attempt);
 

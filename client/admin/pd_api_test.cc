@@ -1,11 +1,13 @@
 #include "client/admin/pd_api.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/access_api.h"
 #include "lib/env/posix/threads.h"
 #include "protocol/reason.h"
 
@@ -44,7 +46,7 @@ TEST_F(PdApiTest, DoesNotRepeatAChangeThatMayHaveBeenMade) {
   for (const auto& failure : kUnknownOutcomes) {
     failures_ = {{"a/x", failure}};
     const absl::Status status = Change();
-    EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+    EXPECT_TRUE(absl::IsUnknown(status)) << status;
     EXPECT_EQ(protocol::DeclaredReason(status), protocol::Reasons::OUTCOME_UNKNOWN);
     EXPECT_THAT(std::exchange(requests_, {}), ElementsAre("a/x"));
   }
@@ -89,14 +91,13 @@ TEST_F(PdApiTest, KnowsThatAChangeWasNotMadeIfTheOnlyMemberRefusesConnections) {
   EXPECT_THAT(requests_, ElementsAre());
 }
 
-TEST(RetryWhileUnavailableTest, RemembersAnUnknownOutcome) {
-  const absl::Status unknown =
-      protocol::WithReason(protocol::Reasons::OUTCOME_UNKNOWN, absl::UnavailableError("timed out"));
-  int attempts = 0;
-  EXPECT_EQ(RetryWhileUnavailable(
-                &PosixThreads(), std::chrono::milliseconds(100),
-                [&] { return ++attempts == 1 ? unknown : absl::UnavailableError("no leader"); }),
-            unknown);
+TEST_F(PdApiTest, SettingTheAccessModeRetriesNoUnknownOutcome) {
+  const std::string url = fmt::format("a{}/mode", kAccessPath);
+  pd_.threads = &PosixThreads();
+  failures_ = {{url, absl::UnavailableError("connection reset")}};
+  EXPECT_EQ(protocol::DeclaredReason(PutAccessMode(pd_, "off")),
+            protocol::Reasons::OUTCOME_UNKNOWN);
+  EXPECT_THAT(requests_, ElementsAre(url));
 }
 
 }  // namespace

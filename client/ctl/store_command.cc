@@ -137,8 +137,9 @@ absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& typed)
   if (protocol::DeclaredReason(safe) == protocol::Reasons::OUTCOME_UNKNOWN) {
     return protocol::WithReason(
         protocol::Reasons::OUTCOME_UNKNOWN,
-        Unavailable("{}\nDo not stop the store. To end a reservation: tikv-ctl store release {}",
-                    Message(safe), command.holder));
+        absl::UnknownError(fmt::format(
+            "{}\nDo not stop the store. To end a reservation: tikv-ctl store release {}",
+            Message(safe), command.holder)));
   }
   RETURN_IF_ERROR(answer.status());
   std::string text = DescribeStop(*answer);
