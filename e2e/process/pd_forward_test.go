@@ -119,7 +119,8 @@ func TestPDMembersDropAChangeWhoseClientHasLeft(t *testing.T) {
 	conn, err := net.Dial("tcp", follower)
 	require.NoError(t, err)
 	defer conn.Close()
-	request, err := http.NewRequest("POST", "http://"+follower+path, strings.NewReader(`{"leader-schedule-limit": 7}`))
+	body := `{"leader-schedule-limit": 7}` + strings.Repeat(" ", 0x4000) // The size marks its connection.
+	request, err := http.NewRequest("POST", "http://"+follower+path, strings.NewReader(body))
 	require.NoError(t, err)
 	paused.Pause()
 	defer paused.Resume()
@@ -134,15 +135,16 @@ func TestPDMembersDropAChangeWhoseClientHasLeft(t *testing.T) {
 	await(t, "the follower to close its side too", func() bool { return len(answer) > 0 || hasClosedClient(t, paused.Direct()) })
 	time.Sleep(300 * time.Millisecond) // A server takes a client for gone only after its request has waited.
 	paused.Resume()
-	assert.NotContains(t, string(<-answer), "200 OK")
+	assert.NotRegexp(t, "200 OK|no answer within", string(<-answer))
 	var schedule map[string]any
 	await(t, "the settings", func() bool { return cluster.Call("GET", follower, path, "", &schedule) == nil })
 	assert.NotEqualValues(t, 7, schedule["leader-schedule-limit"])
 }
 
-// hasClosedClient tells whether a connection to this address is in the state CLOSE_WAIT.
+// hasClosedClient tells whether a connection to this address is in the state CLOSE_WAIT, with 0x4000 to 0x4FFF
+// bytes unread.
 func hasClosedClient(t *testing.T, address string) bool {
 	table, err := os.ReadFile("/proc/net/tcp")
 	require.NoError(t, err)
-	return regexp.MustCompile(fmt.Sprintf(`:%04X \w+:\w+ 08 `, netip.MustParseAddrPort(address).Port())).Match(table)
+	return regexp.MustCompile(fmt.Sprintf(`:%04X \w+:\w+ 08 \w+:00004`, netip.MustParseAddrPort(address).Port())).Match(table)
 }
