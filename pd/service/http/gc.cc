@@ -257,12 +257,13 @@ absl::Status StartSettingBarrier(Api& api, const CallPtr& call, const GcFields& 
     ttl_s = (ms + 999) / 1000;
   }
   const std::string& id = fields.at("id");
-  api.cluster().safe_points().SetBarrier(
-      place.scope, place.kind, id, ts, ttl_s, api.cluster().NowMs() / 1000,
-      [call, id](const absl::StatusOr<ServiceSafePoint>& point) {
-        if (point.ok()) return call->Reply(BarrierJson(id, *point));
-        call->Error(point.status());
-      });
+  api.cluster().safe_points().SetBarrier(place.scope, place.kind, id, ts, ttl_s,
+                                         api.cluster().NowMs() / 1000,
+                                         [call, id](const absl::StatusOr<ServiceSafePoint>& point) {
+                                           if (point.ok())
+                                             return call->Reply(BarrierJson(id, *point));
+                                           call->Error(point.status());
+                                         });
   return absl::OkStatus();
 }
 
