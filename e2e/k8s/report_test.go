@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -60,8 +61,8 @@ func (k *kubernetes) checkReport() {
 
 	for _, command := range []string{"kubectl tikv report -o report.tar.gz", commandsOf(k.T, pluginPage, "report")[0]} {
 		files := k.report(command)
-		// The kubelet removes the older container a moment before the pod's status says so.
-		for strings.Contains(files["README.txt"], "unable to retrieve container logs") && files["logs/leaky/ctl.previous.log"] == "" {
+		// The kubelet has the previous container only while the pod waits for its next restart.
+		for deadline := time.Now().Add(5 * time.Minute); files["logs/leaky/ctl.previous.log"] == "" && time.Now().Before(deadline); {
 			files = k.report(command)
 		}
 		for name, text := range map[string]string{
