@@ -104,6 +104,13 @@ void ReadPath::Tick(MonotonicTime now) {
     return now < header.deadline ? RegionError()
                                  : RegionError::ServerIsBusy("deadline is exceeded");
   });
+  // A read index includes writes that a stalled engine has yet to apply.  A lease does not wait.
+  if (lease_.IsValid(now)) {
+    for (PendingRead& read : queue_.TakeAll()) {
+      PROBE("peer: serves a waiting read by a renewed lease");
+      Read(read.header, now, std::move(read.done));
+    }
+  }
   const Duration retry_after = peer_.config().tick_interval * peer_.config().read_index_retry_ticks;
   for (std::string& context : queue_.Overdue(now - retry_after, now)) {
     peer_.node().ReadIndex(std::move(context));

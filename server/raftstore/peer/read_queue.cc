@@ -1,5 +1,8 @@
 #include "server/raftstore/peer/read_queue.h"
 
+#include <ranges>
+#include <utility>
+
 #include "server/raftstore/peer/read_context.h"
 
 namespace tikv::server {
@@ -43,6 +46,14 @@ std::vector<PendingRead> ReadQueue::TakeReady(uint64_t applied) {
     it = batches_.erase(it);
   }
   return ready;
+}
+
+std::vector<PendingRead> ReadQueue::TakeAll() {
+  std::vector<PendingRead> all;
+  for (Batch& batch : std::exchange(batches_, {}))
+    all.append_range(std::views::as_rvalue(batch.reads));
+  all.append_range(std::views::as_rvalue(std::exchange(fresh_, {})));
+  return all;
 }
 
 void ReadQueue::FailIf(absl::FunctionRef<RegionError(const RequestHeader&)> fails) {

@@ -38,6 +38,8 @@ class ReadQueue {
   void OnIndex(std::string_view context, uint64_t index);
   // Reads whose index is applied.
   std::vector<PendingRead> TakeReady(uint64_t applied);
+  // All reads, oldest first.  The answers to their requests for an index will be ignored.
+  std::vector<PendingRead> TakeAll();
   // All reads for which `fails` gives an error.
   void FailIf(absl::FunctionRef<RegionError(const RequestHeader&)> fails);
 

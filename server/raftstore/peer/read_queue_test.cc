@@ -42,6 +42,20 @@ TEST(ReadQueue, LostRequestsAreAskedAgain) {
   EXPECT_TRUE(queue.Overdue({19}, {30}).empty());
 }
 
+TEST(ReadQueue, GivesUpAllInOrder) {
+  std::string log;
+  ReadQueue queue(1, 100);
+  queue.Add(Read(&log, "indexed"));
+  queue.OnIndex(*queue.StartBatch({1}), 10);
+  queue.Add(Read(&log, "asked"));
+  const auto late = queue.StartBatch({2});
+  queue.Add(Read(&log, "fresh"));
+  for (PendingRead& read : queue.TakeAll()) std::move(read.done)({});
+  EXPECT_EQ(log, "indexed asked fresh ");
+  queue.OnIndex(*late, 10);
+  EXPECT_TRUE(queue.empty());
+}
+
 TEST(ReadQueue, FailsSome) {
   std::string log;
   ReadQueue queue(1, 100);

@@ -40,6 +40,18 @@ TEST_F(PipelineTest, AStalledEngineCostsNeitherLeaderNorLease) {
   EXPECT_EQ(PeerOn(leader_).term(), term);
 }
 
+TEST_F(PipelineTest, AReadThatFindsNoLeaseDoesNotWaitForAStalledEngine) {
+  c_.at(leader_).hold_apply = true;
+  EXPECT_EQ(c_.Put("a", "2"), "no answer");
+  c_.now = c_.now + Duration(c_.config.lease);  // The store pauses.
+  ASSERT_FALSE(HasLease(leader_));
+  bool read = false;
+  c_.at(leader_).store().Read(c_.Header(leader_), c_.now,
+                              [&](const ReadResult& r) { read = !r.error; });
+  c_.Tick(2);
+  EXPECT_TRUE(read);
+}
+
 TEST_F(PipelineTest, FollowersApplyNothingBeforeTheirLeader) {
   c_.at(leader_).hold_apply = true;
   c_.Put("a", "2");
