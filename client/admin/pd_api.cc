@@ -24,11 +24,21 @@ bool IsOutage(const absl::StatusOr<http::Response>& response) {
   return !response.ok() || response->status == 502 || response->status == 503;
 }
 
+// The leader has refused for now and changed nothing, so asking another member would not help.
+bool LeaderSaysTryAgain(const absl::StatusOr<http::Response>& response) {
+  return response.ok() && response->status == 503 &&
+         Message(RefusalOf(*response)).ends_with("try again");
+}
+
 // REQUIRES: IsOutage.  PD also answers 503 when a change that it has proposed times out.
 bool MayHaveRun(const absl::StatusOr<http::Response>& response) {
   if (!response.ok()) return !http::NeverSent(response.status());
-  if (response->body.starts_with("no leader")) return false;  // All that 0.2.0 says.
-  return protocol::DeclaredReason(RefusalOf(*response)) != protocol::Reasons::TEMPORARY &&
+  const absl::Status refusal = RefusalOf(*response);
+  // 0.2.0 declares no reason for these.
+  for (const std::string_view text : {"503: no leader", "503: PD was rebuilt", ": connect: "}) {
+    if (Message(refusal).contains(text)) return false;
+  }
+  return protocol::DeclaredReason(refusal) != protocol::Reasons::TEMPORARY &&
          !http::FindHeader(response->headers, "Retry-After");
 }
 
@@ -52,6 +62,7 @@ absl::Status RefusalOf(const http::Response& response) {
   const nlohmann::json& text = body.is_string() ? body : MemberOf(body, "msg");
   std::string message = text.is_string() ? text.get<std::string>() : response.body.substr(0, 500);
   while (message.ends_with('\n')) message.pop_back();
+  if (response.status == 405) message += "; this PD is too old for that: upgrade all its members";
   const auto header = http::FindHeader(response.headers, protocol::kReasonHeader);
   const protocol::Reason reason = protocol::ParseReason(header.value_or(""));
   if (reason == protocol::Reasons::TAKEN_OVER) return Aborted("{}", message);
@@ -94,6 +105,10 @@ absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std:
     if (!IsOutage(response)) {
       *preferred = member;
       return JsonOf(*response, url + path);
+    }
+    if (LeaderSaysTryAgain(response)) {
+      *preferred = member;
+      return Unavailable("{}", OutageText(url, response));
     }
     if (only_once && MayHaveRun(response)) {
       return protocol::WithReason(protocol::Reasons::OUTCOME_UNKNOWN,

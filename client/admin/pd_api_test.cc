@@ -68,13 +68,27 @@ TEST_F(PdApiTest, RepeatsAChangeThatWasNotBegun) {
   const http::Response refusals[] = {
       {.status = 503, .headers = {{protocol::kReasonHeader, "TEMPORARY"}}},
       {.status = 503, .headers = {{"Retry-After", "1"}}},
-      {.status = 503, .body = "no leader"}};
+      {.status = 503, .body = "no leader"},
+      {.status = 503, .body = R"("PD was rebuilt, and waits for a store's copy")"},
+      {.status = 502, .body = "http://leader/x: connect: Connection refused"}};
   for (const http::Response& refusal : refusals) {
     failures_ = {{"a/x", refusal}};
     *pd_.preferred = 0;
     EXPECT_TRUE(Change().ok());
     EXPECT_THAT(std::exchange(requests_, {}), ElementsAre("a/x", "b/x"));
   }
+}
+
+TEST_F(PdApiTest, AsksNoOtherMemberIfTheLeaderSaysToTryAgain) {
+  failures_ = {{"a/x", http::Response::Json(503, R"("store 1 has not reported yet: try again")")}};
+  const absl::Status status = Change();
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+  EXPECT_THAT(requests_, ElementsAre("a/x"));
+}
+
+TEST_F(PdApiTest, SaysThatAPdWithoutTheMethodIsTooOld) {
+  failures_ = {{"a/x", http::Response::Text(405, "method not allowed")}};
+  EXPECT_THAT(Change().message(), testing::HasSubstr("upgrade"));
 }
 
 TEST_F(PdApiTest, SendsNoChangeToAMemberThatHangsAndWaitsForItOnlyOnce) {
