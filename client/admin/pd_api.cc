@@ -24,7 +24,7 @@ bool IsOutage(const absl::StatusOr<http::Response>& response) {
   return !response.ok() || response->status == 502 || response->status == 503;
 }
 
-// The leader has refused for now and changed nothing, so asking another member would not help.
+// A temporary refusal by the leader, which changed nothing.  Other members would only relay it.
 bool LeaderSaysTryAgain(const absl::StatusOr<http::Response>& response) {
   return response.ok() && response->status == 503 &&
          Message(RefusalOf(*response)).ends_with("try again");
