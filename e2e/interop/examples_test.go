@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/txnkv"
+	"github.com/tikv/client-go/v2/txnkv/transaction"
 )
 
 var build = flag.String("build", "../../build/release", "the build folder from which the C++ driver is installed")
@@ -34,6 +35,7 @@ func TestExamples(t *testing.T) {
 			e := buildExample(t, language.chapter, language.folder, c.PDAddrs())
 			defer deleteAccounts(t, client)
 			e.transfer(t, func() {})
+			abandonLock(t, client)
 			e.transfer(t, func() {})
 			// A run can slip between two of the rival's commits, so repeat until one has had to retry.
 			ctx, stopRival := context.WithCancel(t.Context())
@@ -118,6 +120,19 @@ func contend(ctx context.Context, client *txnkv.Client) {
 			_ = txn.Commit(context.WithoutCancel(ctx))
 		}
 	}
+}
+
+// abandonLock leaves a lock on bob, as a client does that exits in the middle of its commit.
+// The lock outlasts the retries that the Rust and Python clients make by themselves.
+func abandonLock(t *testing.T, client *txnkv.Client) {
+	txn, err := client.Begin()
+	require.NoError(t, err)
+	require.NoError(t, txn.Set([]byte("bob"), []byte("0")))
+	committer, err := transaction.TxnProbe{KVTxn: txn}.NewCommitter(0)
+	require.NoError(t, err)
+	committer.SetLockTTL(4000)
+	require.NoError(t, committer.PrewriteAllMutations(limited(t)))
+	committer.CloseTTLManager()
 }
 
 func deleteAccounts(t *testing.T, client *txnkv.Client) {

@@ -19,8 +19,8 @@ def add(txn: Transaction, account: bytes, amount: int) -> int:
 
 def is_conflict(error: Exception) -> bool:
     """Whether another transaction has written one of the keys, or still holds its lock."""
-    # The client raises only plain exceptions, so their text must tell.
-    return "conflict: Some" in str(error) or "ResolveLockError" in str(error)
+    # The client raises only plain exceptions, so their text must tell. Reads and commits word a lock differently.
+    return any(text in str(error) for text in ("conflict: Some", "ResolveLockError", "Failed to resolve lock"))
 
 
 def transfer(client: TransactionClient) -> tuple[int, int]:
