@@ -79,8 +79,9 @@ func startWithRelease(t *testing.T, changes ...func(*testbed.Options)) (k *kuber
 	require.NoError(t, err)
 	k = startKubernetes(t, 20*time.Minute, changes...)
 	sources = k.checkOutRelease()
-	// The release's script takes only Debian's libraries, and this machine prefers a newer libstdc++.
-	k.sh("LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu " + sources + "/deploy/images --bin " + bin + " --out " + sources + " pd-server tikv-server tikv-operator")
+	// The release's script takes only libraries that dpkg knows.  A newer compiler's libstdc++ may come first, or have
+	// taken over Debian's link, which dpkg knows only under /usr.
+	k.sh("LD_LIBRARY_PATH=/usr/lib/$(uname -m)-linux-gnu " + sources + "/deploy/images --bin " + bin + " --out " + sources + " pd-server tikv-server tikv-operator")
 	released = strings.TrimSpace(k.sh("sed -n 's/^appVersion: //p' " + sources + "/charts/tikv-operator/Chart.yaml"))
 	require.NotEqual(t, version, released, "the release's images would replace this tree's")
 	archives, err := filepath.Glob(filepath.Join(sources, "*.tar"))
