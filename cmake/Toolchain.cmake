@@ -155,10 +155,10 @@ set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 find_program(CCACHE ccache)
 if(CCACHE AND NOT TIKV_PGO)  # It rewrites the paths by which a profile names functions.
   # PCH_SLOPPINESS lets ccache share objects although they use a precompiled header; BASEDIR lets
-  # two checkouts share one cache.  With DEPEND, a miss does not run the preprocessor twice.
+  # two checkouts share one cache.  The depend mode would be faster, but shares nothing between them.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1 ${CCACHE})
+      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 ${CCACHE})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-fpch-preprocess)
   else()
