@@ -71,6 +71,7 @@ CHANCE = re.compile(r"\b(absl::(flat|node)_hash_(map|set)<|(std|absl)::\w*(map|s
                     r".*>&?\s+(?P<name>\w+)\s*([;={(]|$)")
 WALKED = re.compile(r"\bfor \(.*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)|\b(\w+)(?:\.|->)begin\(\)")
 THROW = re.compile(r"(?<![\w\"])throw\s+[\w:]")
+STD_FORMAT = re.compile(r"\bstd::(v?format(_to(_n)?|ted_size)?|print(ln)?|vprint_\w+)\(")
 MAY_MUTATE = ("e2e/", "lib/base/probe.h", "lib/sim/probes")
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 MACHINE_PATH = re.compile(r"/(work|root|farm)/[a-z]")
@@ -142,6 +143,8 @@ def check_text(path, lines):
             yield number, "a deliberate bug: describe it in e2e/sim/mutants instead"
         if THROW.search(code):
             yield number, "errors are values: return absl::Status"
+        if STD_FORMAT.search(code):
+            yield number, "use fmt: the quick build has only C++20's std::format (lib/base/pch_skip_std_format.h)"
         if is_test or is_edge(path):
             continue
         for pattern, advice in BANNED:

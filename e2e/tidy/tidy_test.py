@@ -63,6 +63,12 @@ class TidyTest(unittest.TestCase):
     def test_banned_call(self):
         self.expect("lib/raft/a.cc", "auto t = std::chrono::steady_clock::now();\n", "banned call")
 
+    def test_std_format_is_refused_everywhere(self):
+        for path in ("lib/raft/a.cc", "lib/raft/a_test.cc", "lib/env/posix/a.cc"):
+            for call in ("std::format", "std::format_to", "std::println"):
+                self.expect(path, call + '("{}", 1);\n', "use fmt")
+        self.assertEqual(self.found({"lib/raft/a.cc": 'std::printf("a"); fmt::format("b");\n'}), [])
+
     def test_every_ban(self):
         for code in ("std::this_thread::sleep_for(1s);", "std::thread t;", "int64_t t = time(nullptr);",
                      "std::random_device d;", "int fd = ::open(path, 0);", "int fd = socket(a, b, c);",
