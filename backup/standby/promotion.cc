@@ -270,7 +270,9 @@ class Promoter {
 
   absl::StatusOr<Promotion> SwitchOver() {
     Handshake handshake = OwnHandshake();
-    const MonotonicTime deadline = clock_.Now() + cluster_.patience() + options_.max_pause;
+    const MonotonicTime overdue = clock_.Now() + options_.max_pause;
+    const MonotonicTime deadline = overdue + cluster_.patience();
+    bool has_noted_delay = false;
     for (; clock_.Now() < deadline; cluster_.threads().Sleep(kHandshakePoll)) {
       ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer,
                        handshake.OfferOf(standby().attempt));
@@ -284,10 +286,16 @@ class Promoter {
       ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
       if (standby().attempt_generation < succession.promotions.size())
         return succession.promotions[standby().attempt_generation];
+      // Only the writer can end the pause, and the bucket does not show whether that has begun.
+      if (!offer && clock_.Now() > overdue && !std::exchange(has_noted_delay, true))
+        progress_.Note(
+            "the primary has not handed over within --max-pause, and may still be preparing. If "
+            "its `backup follow` has died or hangs, start another: writes may be paused until "
+            "then");
     }
-    return ResultOf(handshake.Cancel(
-        standby().attempt,
-        "its writer has stopped answering, and writes stay paused until that runs again"));
+    return ResultOf(handshake.Cancel(standby().attempt,
+                                     "its `backup follow` has stopped answering, and writes may "
+                                     "stay paused until you start another"));
   }
 
   // Before the commit, so that the primary can still go on if this fails or takes too long.

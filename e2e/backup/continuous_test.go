@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -25,8 +26,26 @@ const quickFeed = "resolved-ts.advance-ts-interval = \"50ms\"\n"
 // daemon is a command that runs until it is stopped.
 type daemon struct {
 	*exec.Cmd
-	out   bytes.Buffer
+	out   sharedBuffer
 	ended chan struct{}
+}
+
+// A sharedBuffer can be read while a command writes to it.
+type sharedBuffer struct {
+	mutex  sync.Mutex
+	buffer bytes.Buffer
+}
+
+func (b *sharedBuffer) Write(data []byte) (int, error) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.buffer.Write(data)
+}
+
+func (b *sharedBuffer) String() string {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.buffer.String()
 }
 
 func (s *site) launch(cmd *exec.Cmd) *daemon {
@@ -56,13 +75,20 @@ func (d *daemon) kill() string {
 	return d.output()
 }
 
+func (d *daemon) hasEnded() bool {
+	select {
+	case <-d.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 func (s *site) awaitWhile(d *daemon, what string, happened func() bool) {
 	s.t.Helper()
 	s.await(what, func() bool {
-		select {
-		case <-d.ended:
+		if d.hasEnded() {
 			s.t.Fatalf("the command has ended before %s: %v", what, d.ProcessState)
-		default:
 		}
 		return happened()
 	})

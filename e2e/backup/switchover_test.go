@@ -204,6 +204,51 @@ func TestAnInterruptedSwitchoverCanBeCancelled(t *testing.T) {
 	p.primary.refuses("has finished", "standby", "switchover", url, "--cancel")
 }
 
+func TestAWriterThatHangsInThePauseIsReportedAndReplaced(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	awaitEnd := func(run *daemon) {
+		t.Log(run.output())
+		if run.ProcessState.Success() {
+			p.primary, p.standby = p.standby, p.primary
+		}
+	}
+	var run, hung *daemon
+	// The signal may come after the offer, and then the switchover needs the writer no longer.
+	for {
+		pause := p.primary.etcd().Watch(p.primary.ctx, "/global/config/tikv-backup/demotion", clientv3.WithCreatedNotify())
+		<-pause
+		hung = p.writers[p.primary]
+		run = p.standby.launch(p.standby.command("standby", "switchover", url, "--max-pause=3s"))
+		select {
+		case <-pause:
+		case <-run.ended:
+		}
+		must(t, hung.Process.Signal(syscall.SIGSTOP))
+		p.standby.await("a word from the switchover", func() bool {
+			return run.hasEnded() || strings.Contains(run.out.String(), "start another")
+		})
+		if strings.Contains(p.primary.ctl("backup", "status"), "writes are paused") && !run.hasEnded() {
+			break
+		}
+		must(t, hung.Process.Signal(syscall.SIGCONT))
+		awaitEnd(run)
+		p.catchUp()
+	}
+
+	p.writers[p.primary] = p.primary.launch(p.primary.command("backup", "follow", url, "--rate-limit=0", "--interval=50ms"))
+	awaitEnd(run)
+	p.primary.await("writes", func() bool { return p.primary.command("txn", "put", "a", "2").Run() == nil })
+	must(t, hung.Process.Signal(syscall.SIGCONT))
+	p.primary.ctl("txn", "put", "a", "3")
+	p.catchUp()
+	contains(t, p.standby.pairs(), "a 3")
+	p.standby.refuses("is a standby", "txn", "put", "a", "4")
+}
+
 func TestACancelledDetachLetsTheFollowerGoOn(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()

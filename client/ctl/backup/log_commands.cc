@@ -76,16 +76,17 @@ absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCo
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
   if (common.json()) return Indented(log);
+  WarnIfIncomplete(common);
   const auto backed_up = [&](const char* kind) {
     const std::string time = TextAt(MemberOf(log, "backed_up"), kind);
     return time.empty() ? "no backup is known to have them" : "the backups have them as of " + time;
   };
   return fmt::format(
-      "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nIt has no etcd keys: "
-      "{}.\n{}",
+      "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nThe log has no etcd "
+      "keys: {}.\n{}",
       PositionText(log),
       MemberOf(log, "lacks_raw_keys") == true || MemberOf(log, "backed_up").contains("raw_keys")
-          ? "It has no raw keys: " + backed_up("raw_keys")
+          ? "The log has no raw keys: " + backed_up("raw_keys")
           : "Raw keys, if there are any, are in neither the log nor a backup",
       backed_up("etcd_keys"),
       MemberOf(MemberOf(log, "backed_up"), "broken") == true

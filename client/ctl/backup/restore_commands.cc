@@ -214,7 +214,7 @@ void WarnIfIncomplete(const Common& common) {
   if (demotion->under_way())
     fmt::print(stderr,
                "warning: writes are paused for a switchover, which needs `tikv-ctl backup follow` "
-               "to run\n");
+               "to run; if that hangs, start another\n");
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;
