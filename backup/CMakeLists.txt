@@ -17,7 +17,7 @@ tikv_library(NAME backup COLD PCH proto
 target_link_libraries(backup PRIVATE LibLZMA::LibLZMA zstd)
 tikv_test(NAME backup_test PCH proto
   SOURCES repository/catalog_test.cc repository/checksum_test.cc repository/deletion_test.cc repository/log_index_test.cc
-          repository/log_piece_test.cc repository/log_store_test.cc repository/prune_test.cc
+          repository/handshake_test.cc repository/log_piece_test.cc repository/log_store_test.cc repository/prune_test.cc
           repository/repository_test.cc repository/succession_test.cc
           cluster/restore_state_test.cc settings/access_plan_test.cc settings/keyspaces_test.cc
           restore/restore_plan_test.cc log/demotion_state_test.cc standby/standby_step_test.cc

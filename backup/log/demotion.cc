@@ -122,10 +122,13 @@ absl::StatusOr<Tenure> Demotion::DecideOffer(std::string_view reason) {
   if (state_.location != repository_->Id())
     return FailedPrecondition(
         "a switchover is unfinished: run this with the URL of the continuous backup");
-  RETURN_IF_ERROR(Handshake(repository_, tenure.folder, state_.generation)
-                      .Cancel(state_.attempt, reason)
-                      .status());
-  return FindTenure(&cluster_, repository_);
+  ASSIGN_OR_RETURN(
+      const HandoverOutcome outcome,
+      Handshake(repository_, tenure.folder, state_.generation).CancelOffer(state_.attempt, reason));
+  ASSIGN_OR_RETURN(const Tenure decided, FindTenure(&cluster_, repository_));
+  if (!outcome.committed() || decided.end) return decided;
+  return Unavailable("{} has lost the record of the switchover; check that it is mounted",
+                     repository_->Url());
 }
 
 TenureEnd Demotion::EndOf(const Tenure& tenure, const RestoreState& restore) const {

@@ -23,6 +23,15 @@ absl::StatusOr<bool> Handshake::Exists(const std::string& path) {
   return read;
 }
 
+absl::Status Handshake::CheckPresent(const std::string& path) {
+  ASSIGN_OR_RETURN(const bool exists, Exists(path));
+  if (exists) return absl::OkStatus();
+  return Unavailable(
+      "{} has lost the switchover's file {}, so the outcome is unknown and writes stay paused; "
+      "check that it is mounted",
+      repository_.Url(), path);
+}
+
 absl::Status Handshake::Request(const HandoverRequest& request) {
   return objects_.Put(Folder() + "/request", JsonText(request));
 }
@@ -49,11 +58,24 @@ absl::StatusOr<std::optional<HandoverOffer>> Handshake::OfferOf(const std::strin
 
 absl::StatusOr<HandoverOutcome> Handshake::Commit(const std::string& id,
                                                   const Promotion& promotion) {
+  if (promotion.clean()) RETURN_IF_ERROR(CheckPresent(PathOf(id, "offer")));
   return Decide(id, {.promotion = promotion});
 }
 
 absl::StatusOr<HandoverOutcome> Handshake::Cancel(const std::string& id, std::string_view reason) {
   return Decide(id, {.reason = std::string(reason)});
+}
+
+absl::StatusOr<HandoverOutcome> Handshake::CancelOffer(const std::string& id,
+                                                       std::string_view reason) {
+  const auto check_folder = [&]() -> absl::Status {
+    RETURN_IF_ERROR(CheckPresent(Folder() + "/request"));
+    return CheckPresent(PathOf(id, "seen"));
+  };
+  RETURN_IF_ERROR(check_folder());
+  ASSIGN_OR_RETURN(const HandoverOutcome outcome, Cancel(id, reason));
+  RETURN_IF_ERROR(check_folder());  // The mount may have been lost just before the put.
+  return outcome;
 }
 
 absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
@@ -63,6 +85,7 @@ absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
                    DecodeRecord<HandoverOutcome>(
                        path, PutOnce(&objects_, &repository_.threads(), path, JsonText(wanted))));
   if (!outcome.committed()) return outcome;
+  if (outcome.promotion.clean()) RETURN_IF_ERROR(CheckPresent(PathOf(id, "offer")));
   ASSIGN_OR_RETURN(outcome.promotion,
                    repository_.catalog().Promote(cluster_id_, generation_, outcome.promotion));
   return outcome;

@@ -9,6 +9,9 @@
 // Until the commit, either side may Cancel, and the primary takes writes again.  Commit and Cancel
 // write the same file, so both sides learn the same outcome.  A failover is a Commit without an
 // offer.
+//
+// A folder whose mount is lost looks empty, and would take a second outcome.  So an outcome lets a
+// cluster take writes only if it lies beside a file that the other side has written.
 #pragma once
 
 #include <optional>
@@ -56,9 +59,13 @@ class Handshake {
   absl::StatusOr<std::optional<HandoverOffer>> OfferOf(const std::string& id);
 
   // Both return the outcome that came first.  If that is a commit, the generation has ended, and
-  // the result has the promotion that ended it, which may be another standby's.
+  // the result has the promotion that ended it, which may be another standby's.  The commit of an
+  // offer is Unavailable unless the offer is there.
   absl::StatusOr<HandoverOutcome> Commit(const std::string& id, const Promotion& promotion);
   absl::StatusOr<HandoverOutcome> Cancel(const std::string& id, std::string_view reason);
+  // Cancel for a primary that may have made its offer.  Unavailable unless the request and its
+  // acknowledgement are there.
+  absl::StatusOr<HandoverOutcome> CancelOffer(const std::string& id, std::string_view reason);
   // The successor and the backup of the last request's offer, unless that was cancelled.
   absl::StatusOr<std::optional<Promotion>> StandingOffer();
   absl::StatusOr<bool> IsDecided(const std::string& id);
@@ -69,6 +76,7 @@ class Handshake {
   std::string Folder() const;
   std::string PathOf(const std::string& id, const char* step) const;
   absl::StatusOr<bool> Exists(const std::string& path);
+  absl::Status CheckPresent(const std::string& path);
   absl::StatusOr<HandoverOutcome> Decide(const std::string& id, const HandoverOutcome& wanted);
 
   Repository& repository_;

@@ -319,6 +319,8 @@ class Promoter {
           "promotion supersedes that backup, so restore it elsewhere before pruning removes it",
           TimeText(standby().position), newest.name, TimeText(newest.ts)));
     RETURN_IF_ERROR(FinishPending(0));
+    RETURN_IF_ERROR(
+        run_.CheckReadable());  // In a folder whose mount is lost, any primary is silent.
     return Commit({.ts = standby().position});
   }
 

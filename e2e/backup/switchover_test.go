@@ -386,25 +386,63 @@ func TestSwitchoverThatFailsChangesNothing(t *testing.T) {
 	p.standby.refuses("is a standby", "txn", "put", "a", "3")
 }
 
-// It takes six seconds to notice a dead connection, which would use up the pause.
-func TestSwitchoverPausesWritesOnlyOnceAllRegionsAnswer(t *testing.T) {
-	t.Parallel()
+// switchOverToAcknowledgement returns once the primary has acknowledged a switchover.  One of its regions
+// does not answer until the network heals.
+func switchOverToAcknowledgement(t *testing.T) (p *pair, run *daemon, wire *network.Network) {
 	url, wire := t.TempDir(), network.New(1)
 	t.Cleanup(wire.Close)
 	first := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url) + quickFeed, Network: wire})
 	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, single(t, allow(url)))
+	p = newPair(url, first, single(t, allow(url)))
 	stores, err := first.StoreStates()
 	must(t, err)
 	// The handover's other checks are content with the first store that answers.
 	last := slices.MaxFunc(first.Stores, func(a, b *cluster.Process) int { return cmp.Compare(stores[a.Addrs[0]].ID, stores[b.Addrs[0]].ID) })
 	must(t, first.TransferLeader(first.ctx, "a", last))
 	wire.Set(network.Client, last.Name, network.Rule{Cut: true})
-	run := p.standby.launch(p.standby.command("standby", "switchover", url, handshake))
-	p.standby.awaitWhile(run, "the acknowledgement", func() bool {
-		seen, _ := filepath.Glob(url + "/*/.handshake/*/*.seen")
-		return len(seen) > 0
+	run = p.standby.launch(p.standby.command("standby", "switchover", url, handshake))
+	p.awaitStep(run, "seen")
+	return p, run, wire
+}
+
+// awaitStep waits for the handshake's file with that extension.
+func (p *pair) awaitStep(d *daemon, step string) {
+	p.standby.awaitWhile(d, "the file "+step, func() bool {
+		files, _ := filepath.Glob(p.url + "/*/.handshake/*/*." + step)
+		return len(files) > 0
 	})
+}
+
+func TestAPrimaryWhoseFolderIsUnmountedAfterItsOfferStaysReadOnly(t *testing.T) {
+	t.Parallel()
+	p, run, wire := switchOverToAcknowledgement(t)
+	first, second := p.primary, p.standby
+	must(t, run.Process.Signal(syscall.SIGSTOP))
+	wire.Heal()
+	p.awaitStep(p.writers[first], "offer")
+	p.writers[first].kill()
+	p.writers[second].kill()
+	must(t, run.Process.Signal(syscall.SIGCONT))
+	contains(t, run.output(), "The cluster takes writes")
+	second.ctl("txn", "put", "a", "2")
+
+	away := filepath.Join(t.TempDir(), "away")
+	must(t, os.Rename(p.url, away))
+	must(t, os.Mkdir(p.url, 0o755))
+	first.refuses("has lost the switchover's file", "backup", "follow", p.url)
+	first.refuses("is read-only", "txn", "put", "a", "3")
+
+	must(t, os.RemoveAll(p.url))
+	must(t, os.Rename(away, p.url))
+	first.awaitStandby(first.launch(first.command("backup", "follow", p.url)), second.awaitLog(second.followInto(p.url)))
+	contains(t, first.pairs(), "a 2")
+}
+
+// It takes six seconds to notice a dead connection, which would use up the pause.
+func TestSwitchoverPausesWritesOnlyOnceAllRegionsAnswer(t *testing.T) {
+	t.Parallel()
+	p, run, wire := switchOverToAcknowledgement(t)
+	first := p.primary
 	records := first.etcd()
 	require.Never(t, func() bool {
 		found, err := records.Get(first.ctx, "/global/config/tikv-backup/demotion")

@@ -73,10 +73,10 @@ absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCo
 }
 
 absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCommand&) {
+  if (!common.json()) WarnIfIncomplete(common);
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
   if (common.json()) return Indented(log);
-  WarnIfIncomplete(common);
   const auto backed_up = [&](const char* kind) {
     const std::string time = TextAt(MemberOf(log, "backed_up"), kind);
     return time.empty() ? "no backup is known to have them" : "the backups have them as of " + time;
