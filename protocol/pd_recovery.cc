@@ -88,6 +88,8 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   out.records[root + "keyspaces/last_id"] = std::to_string(all.max_keyspace_id + kKeyspaceIdMargin);
   out.records[root + "cluster/markers/" + kKeyspacesLostMarker] = "";
   out.records.merge(NewHistoryRecords(last_ms, nonce));
+  out.records[std::string(kBackupConfigPath) + kRebuildItem] =
+      std::to_string(last_ms << kLogicalBits);
   // Every store that can report understands kLegacyFormat.
   const int format = all.cluster_format > 0 ? all.cluster_format : kLegacyFormat;
   out.records[root + kClusterFormatRecord] = std::to_string(format);

@@ -37,6 +37,9 @@ struct RecoveredMetadata {
   std::map<std::string, std::string> records;  // To be put in one etcd transaction.
 };
 inline constexpr char kClusterIdRecord[] = "/pd/cluster_id";
+// An item under kBackupConfigPath (backup.h): the timestamp above which a rebuilt PD has begun.
+inline constexpr char kRebuildItem[] = "rebuilt-at";
+
 // A marker in PD, followed by "ID," for each store that it was rebuilt from.  Their heartbeats get
 // an error that ends with kRegisterAgain until they have done so.  Other unknown stores may be
 // removed ones.

@@ -85,7 +85,11 @@ class RestoreRun {
     ASSIGN_OR_RETURN(
         settings_, RecordedSettings::Read(&repository_, options_.source, notes_, options_.access));
     RETURN_IF_ERROR(CheckAccess());
-    if (options_.clear) RETURN_IF_ERROR(PrepareReload());
+    if (options_.clear) {
+      RETURN_IF_ERROR(PrepareReload());
+    } else if (!options_.selection && !claim_.state().unfinished()) {
+      RETURN_IF_ERROR(CheckKeyspacesFit(&cluster_, settings_.keyspaces));
+    }
     RETURN_IF_ERROR(options_.selection
                         ? ClaimSelection(*options_.selection)
                         : ClaimCluster(&cluster_, Job(), base_.api_version, &claim_));
@@ -260,9 +264,28 @@ class RestoreRun {
     std::erase_if(changes_,
                   [&](const auto& change) { return change.end_ts <= plan.history_start_ts; });
     RETURN_IF_ERROR(InheritChanges(&cluster_, changes_, options_.source.TxnTime()));
+    RETURN_IF_ERROR(WarnOfUnlistedKeyspaces());
     if (options_.standby) return OpenForReads(plan);
     RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  absl::Status WarnOfUnlistedKeyspaces() {
+    if (cluster_.api() != kvrpcpb::V2 || settings_.keyspaces.empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
+    for (const auto& [part, keys] : keys_) {
+      const char mode = part == kRawPart ? protocol::kRawKeyMode : protocol::kTxnKeyMode;
+      ASSIGN_OR_RETURN(const bool found,
+                       FindsData(&cluster_, {NewBackupRequest(cluster_, part, now),
+                                             UnlistedKeyspaces(settings_.keyspaces, mode)}));
+      if (!found) continue;
+      progress_.Warn(
+          "the backup has data of keyspaces that it does not list, as after a rebuild of PD. A new "
+          "keyspace could get that data, so first bring them back with --settings-only and another "
+          "--time");
+      break;
+    }
+    return absl::OkStatus();
   }
 
   // Before the splits for grants, rules and raw data, since no fenced region can be repaired.

@@ -6,6 +6,7 @@
 
 #include "client/admin/access_api.h"
 #include "lib/base/status.h"
+#include "protocol/keyspace.h"
 
 namespace tikv::client {
 namespace {
@@ -258,6 +259,41 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces) {
           id);
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
+  const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
+  if (wanted.empty() || cluster->api() != kvrpcpb::V2) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
+  std::set<std::string> taken_names;  // By keyspaces whose ids the restore leaves alone.
+  for (const auto& [id, own] : used) {
+    if (!wanted.contains(id) && !own.is_null() && !AwaitsDeletion(own))
+      taken_names.insert(TextAt(own, "name"));
+  }
+  for (const auto& [id, keyspace] : wanted) {
+    if (IsBeingPurged(keyspace)) continue;
+    const std::string name = TextAt(keyspace, "name");
+    const auto own = used.find(id);
+    if (own == used.end() ? !taken_names.contains(name) : TextAt(own->second, "name") == name)
+      continue;
+    return FailedPrecondition(
+        "the backup needs keyspace {} with id {}, but this cluster has used that {} otherwise: use "
+        "a "
+        "new cluster, and create no keyspaces there, not even by keyspace.pre-alloc",
+        Printable(name), id, own == used.end() ? "name" : "id");
+  }
+  return absl::OkStatus();
+}
+
+RangeSet UnlistedKeyspaces(const Json& keyspaces, char mode) {
+  constexpr uint32_t kIds = 1 << 24;
+  const auto prefix = [mode](uint64_t id) {
+    return protocol::KeyspacePrefix(mode, static_cast<uint32_t>(id));
+  };
+  RangeSet unlisted({prefix(0), prefix(kIds)});
+  for (const auto& [id, keyspace] : KeyspacesById(keyspaces))
+    unlisted.Remove({prefix(id), prefix(id + 1)});
+  return unlisted;
 }
 
 absl::StatusOr<Json> AddMissingKeyspaces(ClusterLink* cluster, const Json& keyspaces,

@@ -35,6 +35,10 @@ absl::Status FollowKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspac
 // FailedPrecondition if the cluster has used an id in another way than the source has or may yet.
 // PD never gives an id to a second keyspace.
 absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces);
+// FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken.
+absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
+// The keys of this mode (protocol/keyspace.h) that are in none of them.
+RangeSet UnlistedKeyspaces(const nlohmann::json& keyspaces, char mode);
 // For a cluster that serves: only creates the missing ones.  Returns all but those that it has
 // purged since.
 absl::StatusOr<nlohmann::json> AddMissingKeyspaces(ClusterLink* cluster,

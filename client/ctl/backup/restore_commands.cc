@@ -12,6 +12,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
+#include "protocol/pd_recovery.h"
 #include "protocol/reason.h"
 
 namespace tikv::client {
@@ -122,6 +123,25 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
 
+// Backups that were made since PD was rebuilt may lack what it has lost.  "" if there are none, or
+// no earlier ones.
+absl::StatusOr<std::string> TimeBeforeRebuild(ClusterLink* cluster, const Catalog& catalog,
+                                              Progress* progress) {
+  ASSIGN_OR_RETURN(const std::string item, cluster->items().Read(protocol::kRebuildItem));
+  const uint64_t rebuilt = LeadingNumber(item);
+  uint64_t last = 0;
+  bool has_later = false;
+  for (const Window& window : catalog.Windows()) {
+    if (window.from_ts <= rebuilt) last = std::min(window.to_ts, rebuilt);
+    has_later |= window.to_ts > rebuilt;
+  }
+  if (last == 0 || !has_later) return "";
+  progress->Note(
+      fmt::format("using the last state before PD was rebuilt at {}; --time chooses another",
+                  TimeText(rebuilt)));
+  return std::to_string(last);
+}
+
 absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupCommand command,
                                                 bool json, Workspace* work) {
   ASSIGN_OR_RETURN(const Catalog catalog, work->OneCatalog(command));
@@ -132,9 +152,11 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupComm
   if (!is_source && catalog.cluster_id != claim.state().source)
     return FailedPrecondition("the backups are of cluster {}, whose data this one does not hold",
                               catalog.cluster_id);
-  // The source may have moved on since this cluster was restored from it.
-  if (!is_source && command.name.empty() && command.time.empty())
-    command.time = std::to_string(claim.state().ts);
+  if (command.name.empty() && command.time.empty()) {
+    // The source may have moved on since this cluster was restored from it.
+    ASSIGN_OR_RETURN(command.time, is_source ? TimeBeforeRebuild(cluster, catalog, &work->progress)
+                                             : std::to_string(claim.state().ts));
+  }
   ASSIGN_OR_RETURN(const RestoreSource source, SourceOf(catalog, command));
   ASSIGN_OR_RETURN(const LogPiece log,
                    LogReader(&*work->repository, catalog.cluster_id, source.generation)
