@@ -109,6 +109,12 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
             "commits up to {}. Back it up to another URL to save the later ones; `standby follow "
             "--reload` then makes it a standby",
             tenure.end.value().successor, TimeText(tenure.end.value().ts));
+      case DemotionStep::kStayDeposed:
+        return Aborted(
+            "this cluster stays read-only, because a standby has replaced it, although {} no "
+            "longer "
+            "records that: check that it is mounted",
+            repository_->Url());
       case DemotionStep::kLeaveOpen:
         RETURN_IF_ERROR(repository_->catalog().CheckNotPromoted(tenure.folder, tenure.generation));
         return tenure;
@@ -132,7 +138,12 @@ absl::StatusOr<Tenure> Demotion::DecideOffer(std::string_view reason) {
 }
 
 TenureEnd Demotion::EndOf(const Tenure& tenure, const RestoreState& restore) const {
-  if (!tenure.end) return TenureEnd::kNotEnded;
+  if (!tenure.end) {
+    // In a later generation, the record is that of a run which has stalled (see BeginFence).
+    const bool is_deposed =
+        state_.phase == DemotionPhase::kDeposed && tenure.generation <= state_.generation;
+    return is_deposed ? TenureEnd::kForgotten : TenureEnd::kNotEnded;
+  }
   if (tenure.end->clean() && tenure.end->handshake == state_.attempt) return TenureEnd::kHandedOver;
   // Under 0.2.0 an old primary stayed open, and may have been in use ever since.
   const bool was_opened = restore.WasDetachedFrom(tenure.folder);

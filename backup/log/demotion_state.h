@@ -41,13 +41,14 @@ struct DemotionState {
 // What the bucket says of the cluster's generation.
 enum class TenureEnd {
   kNotEnded,
+  kForgotten,   // It has no record of the end for which the cluster was deposed.
   kHandedOver,  // By this very attempt.
   kReplaced,    // In any other way.
   kDetached,    // It has ended, but the cluster is meant to go on by itself.
 };
 
 // What to do.
-enum class DemotionStep { kServe, kReopen, kBecomeStandby, kDepose, kLeaveOpen };
+enum class DemotionStep { kServe, kReopen, kBecomeStandby, kDepose, kStayDeposed, kLeaveOpen };
 
 // REQUIRES: an offer has its outcome.
 DemotionStep NextDemotionStep(const DemotionState& state, TenureEnd end, const std::string& epoch);

@@ -26,6 +26,10 @@ TEST(Demotion, OnlyAnIntactPrimaryFollowsWithItsOwnData) {
   EXPECT_EQ(Next(kOffered, kReplaced), kDepose);
 }
 
+TEST(Demotion, ABucketThatForgetsThePromotionReopensNothing) {
+  EXPECT_EQ(Next(kDeposed, kForgotten), kStayDeposed);
+}
+
 TEST(Demotion, AClusterThatTheUserHasOpenedStaysOpen) {
   EXPECT_EQ(Next(kOverridden, kReplaced), kLeaveOpen);
   EXPECT_EQ(Next(kNone, kDetached), kLeaveOpen);

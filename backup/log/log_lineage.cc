@@ -21,7 +21,10 @@ absl::Status LogLineage::Load() {
   ASSIGN_OR_RETURN(stored_, cluster_.items().Read(protocol::kLogWriterItem));
   if (!DecodeJson(stored_, &record_)) record_ = {};
   if (record_.location == location_ && record_.generation > generation_)
-    return Aborted("another run has taken over");
+    return Aborted("another run has taken over{}",
+                   has_saved_ ? ""
+                              : ", or the folder lacks this cluster's promotion: check that it is "
+                                "mounted, and if it is lost for good, run this with --stop first");
   if (!has_saved_ || record_.location == location_) return absl::OkStatus();
   return stored_.empty() ? Aborted("the continuous backup was stopped, or PD has lost its record")
                          : Aborted("a run with another URL has taken over");

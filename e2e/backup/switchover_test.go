@@ -438,6 +438,29 @@ func TestAPrimaryWhoseFolderIsUnmountedAfterItsOfferStaysReadOnly(t *testing.T) 
 	contains(t, first.pairs(), "a 2")
 }
 
+func TestAnEmptiedFolderDoesNotUndoAPromotion(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	p.writers[first].kill()
+	second.ctl("standby", "promote", url, "--accept-loss")
+	second.awaitLog(p.writers[second])
+	p.writers[second].kill()
+	first.refuses("this cluster is read-only", "backup", "follow", url)
+
+	must(t, os.RemoveAll(url))
+	must(t, os.Mkdir(url, 0o755))
+	first.refuses("stays read-only", "backup", "follow", url)
+	first.refuses("read-only", "txn", "put", "a", "2")
+	second.refuses("with --stop first", "backup", "follow", url)
+	second.ctl("backup", "follow", "--stop")
+	second.followInto(url)
+	first.ctl("restore", "--abort", "--keep-data")
+	first.ctl("txn", "put", "a", "2")
+}
+
 // It takes six seconds to notice a dead connection, which would use up the pause.
 func TestSwitchoverPausesWritesOnlyOnceAllRegionsAnswer(t *testing.T) {
 	t.Parallel()

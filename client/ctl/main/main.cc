@@ -28,7 +28,8 @@ std::string_view TlsHint(const Common& common, const absl::Status& error) {
       "Endpoint read failed", "end of stream", "stream truncated", "alert"};
   const auto shows = [&](std::string_view sign) { return Message(error).find(sign) != sign.npos; };
   if (!absl::IsUnavailable(error) || std::ranges::none_of(kSigns, shows)) return "";
-  if (shows("s3://")) return "";  // A bucket does not use the cluster's certificates.
+  // A bucket does not use the cluster's certificates, and ".handshake" is a folder in it.
+  if (shows("s3://") || shows("/.handshake/")) return "";
   if (common.ca.empty()) return "; if the cluster uses TLS, pass --cacert, --cert and --key";
   if (common.cert.empty()) {
     return "; the TLS handshake may need a client certificate: pass --cert and --key";
