@@ -121,7 +121,11 @@ class RestoreRun {
   }
 
   absl::Status PrepareReload() {
-    RETURN_IF_ERROR(CheckSameKeyspaceIds(&cluster_, settings_.keyspaces));
+    const std::string epoch = SourceEpoch().id;
+    const std::string followed = claim_.state().standby.value_or(StandbyState()).source_epoch;
+    const bool after_recovery =
+        epoch.starts_with("recovery") && epoch != protocol::HistoryEpoch::Decode(followed, 0).id;
+    RETURN_IF_ERROR(CheckSameKeyspaceIds(&cluster_, settings_.keyspaces, after_recovery));
     StandbyState unused;
     return claim_.state().fenced() ? absl::OkStatus()
                                    : AdoptOwnSettings(claim_, &unused, &progress_);
@@ -271,19 +275,16 @@ class RestoreRun {
   }
 
   absl::Status WarnOfUnlistedKeyspaces() {
-    if (cluster_.api() != kvrpcpb::V2 || settings_.keyspaces.empty()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
-    for (const auto& [part, keys] : keys_) {
-      const char mode = part == kRawPart ? protocol::kRawKeyMode : protocol::kTxnKeyMode;
-      ASSIGN_OR_RETURN(const bool found,
-                       FindsData(&cluster_, {NewBackupRequest(cluster_, part, now),
-                                             UnlistedKeyspaces(settings_.keyspaces, mode)}));
-      if (!found) continue;
-      progress_.Warn(
-          "the backup has data of keyspaces that it does not list, as after a rebuild of PD. A new "
-          "keyspace could get that data, so first bring them back with --settings-only and another "
-          "--time");
-      break;
+    ASSIGN_OR_RETURN(const bool found, HasUnlistedKeyspaces(&cluster_));
+    if (!found) return absl::OkStatus();
+    const std::string fact =
+        "the backup has data of keyspaces that it does not list, as after a rebuild of PD";
+    if (options_.standby) {  // A warning would be repeated at the promotion, when they may be back.
+      progress_.Note(fact + ": run `restore --settings-only` on the primary");
+    } else {
+      progress_.Warn(fact +
+                     ". A new keyspace could get that data, so first bring them back with "
+                     "--settings-only and another --time");
     }
     return absl::OkStatus();
   }

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "backup/cluster/collector.h"
 #include "client/admin/access_api.h"
 #include "lib/base/status.h"
 #include "protocol/keyspace.h"
@@ -241,13 +242,20 @@ absl::Status FollowKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progre
   return cluster->items().Write(kFollowedKeyspacesItem, JsonText(listed));
 }
 
-absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces) {
+absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces,
+                                  bool after_recovery) {
   const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
   if (wanted.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
   for (const auto& [id, own] : used) {
     const bool is_gone = own.is_null() || IsBeingPurged(own);
     const auto source = wanted.find(id);
+    if (after_recovery && source == wanted.end() && !is_gone)
+      return FailedPrecondition(
+          "nothing was deleted: the primary no longer lists keyspace {}, and may have lost it in a "
+          "recovery. If so, run `restore --settings-only` there; if it was deleted, make the "
+          "standby from a new cluster",
+          Printable(TextAt(own, "name")));
     const bool fits = source == wanted.end()
                           ? is_gone || id < wanted.rbegin()->first
                           : IsBeingPurged(source->second) ||
@@ -285,15 +293,23 @@ absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
   return absl::OkStatus();
 }
 
-RangeSet UnlistedKeyspaces(const Json& keyspaces, char mode) {
+absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster) {
   constexpr uint32_t kIds = 1 << 24;
-  const auto prefix = [mode](uint64_t id) {
-    return protocol::KeyspacePrefix(mode, static_cast<uint32_t>(id));
-  };
-  RangeSet unlisted({prefix(0), prefix(kIds)});
-  for (const auto& [id, keyspace] : KeyspacesById(keyspaces))
-    unlisted.Remove({prefix(id), prefix(id + 1)});
-  return unlisted;
+  if (cluster->api() != kvrpcpb::V2) return false;
+  ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
+  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
+  for (const auto& [part, mode] : {std::pair<const char*, char>(kRawPart, protocol::kRawKeyMode),
+                                   {kTxnPart, protocol::kTxnKeyMode}}) {
+    const auto prefix = [mode](uint64_t id) {
+      return protocol::KeyspacePrefix(mode, static_cast<uint32_t>(id));
+    };
+    RangeSet unlisted({prefix(0), prefix(kIds)});
+    for (const auto& [id, keyspace] : used) unlisted.Remove({prefix(id), prefix(id + 1)});
+    ASSIGN_OR_RETURN(const bool found,
+                     FindsData(cluster, {NewBackupRequest(*cluster, part, now), unlisted}));
+    if (found) return true;
+  }
+  return false;
 }
 
 absl::StatusOr<Json> AddMissingKeyspaces(ClusterLink* cluster, const Json& keyspaces,

@@ -33,12 +33,14 @@ absl::Status RestoreKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspa
 absl::Status FollowKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces,
                              Progress* progress);
 // FailedPrecondition if the cluster has used an id in another way than the source has or may yet.
-// PD never gives an id to a second keyspace.
-absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces);
+// PD never gives an id to a second keyspace.  `after_recovery`: the source's PD may have lost
+// keyspaces, so one that it does not list must not be taken for purged.
+absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces,
+                                  bool after_recovery);
 // FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken.
 absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
-// The keys of this mode (protocol/keyspace.h) that are in none of them.
-RangeSet UnlistedKeyspaces(const nlohmann::json& keyspaces, char mode);
+// Whether the cluster has data of keyspaces that its PD does not list.
+absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster);
 // For a cluster that serves: only creates the missing ones.  Returns all but those that it has
 // purged since.
 absl::StatusOr<nlohmann::json> AddMissingKeyspaces(ClusterLink* cluster,

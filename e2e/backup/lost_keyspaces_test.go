@@ -20,6 +20,17 @@ func withKeyspaces(t *testing.T, url string, names ...string) *site {
 	return s
 }
 
+func (s *site) loseAndRebuildPD() {
+	pd := s.PDs[0]
+	pd.Kill()
+	must(s.t, os.RemoveAll(pd.DataDir()))
+	pd.AddFlags("--await-recovery")
+	must(s.t, pd.Start())
+	pd.DropFlags("--await-recovery")
+	s.ctl("rebuild-pd", "--yes", "--stores", s.Stores[0].Addrs[1])
+	must(s.t, s.WaitReady(s.ctx))
+}
+
 // A service restarts `backup follow`, which then records the settings of the empty PD.
 func TestSettingsComeFromBeforeTheRebuildOfPD(t *testing.T) {
 	t.Parallel()
@@ -30,13 +41,7 @@ func TestSettingsComeFromBeforeTheRebuildOfPD(t *testing.T) {
 	s.ctl("keyspace", "create", "blog")
 	before := s.awaitLog(writer)
 	writer.kill()
-	pd := s.PDs[0]
-	pd.Kill()
-	must(t, os.RemoveAll(pd.DataDir()))
-	pd.AddFlags("--await-recovery")
-	must(t, pd.Start())
-	s.ctl("rebuild-pd", "--yes", "--stores", s.Stores[0].Addrs[1])
-	must(t, s.WaitReady(s.ctx))
+	s.loseAndRebuildPD()
 	s.followInto(url).kill()
 
 	restored := withKeyspaces(t, url)
@@ -47,6 +52,44 @@ func TestSettingsComeFromBeforeTheRebuildOfPD(t *testing.T) {
 	contains(t, s.ctl("restore", url, "--settings-only"), "before PD was rebuilt")
 	contains(t, s.ctl("txn", "get", "--keyspace=shop", "k"), "v")
 	contains(t, s.ctl("keyspace", "list"), "blog")
+}
+
+func TestSettingsFromBetweenTwoRebuildsGiveAWarning(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := withKeyspaces(t, url, "shop")
+	s.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	first := s.backUp(url)
+	s.loseAndRebuildPD()
+	s.backUp(url)
+	s.loseAndRebuildPD()
+	contains(t, s.ctl("restore", url, "--settings-only"), "keyspaces that PD does not list")
+	require.NotContains(t, s.ctl("restore", url, "--settings-only", "--name", first.Name), "PD does not list")
+	contains(t, s.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+}
+
+func TestAStandbyDoesNotPurgeKeyspacesThatItsPrimaryHasLost(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := withKeyspaces(t, url, "shop"), withKeyspaces(t, url)
+	primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	writer := primary.followInto(url)
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+	writer.kill()
+	follower.kill()
+	primary.loseAndRebuildPD()
+	primary.ctl("keyspace", "create", "fresh") // Its higher id makes the lost one look purged.
+	writer = primary.followInto(url)
+	standby.refuses("no longer lists keyspace shop", "standby", "follow", url, "--reload")
+	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+
+	primary.ctl("restore", url, "--settings-only")
+	primary.ctl("txn", "put", "--keyspace=shop", "k", "later")
+	primary.awaitLog(writer)
+	written := primary.awaitLog(writer) // The piece before may have read the settings too early.
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url, "--reload")), written)
+	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "later")
 }
 
 func TestARestoreRefusesClashingKeyspacesBeforeItClosesTheCluster(t *testing.T) {

@@ -6,6 +6,7 @@
 #include "backup/migration/migrate.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
+#include "backup/settings/keyspaces.h"
 #include "client/admin/typed_key.h"
 #include "client/ctl/backup/remote_cluster.h"
 #include "client/ctl/backup/workspace.h"
@@ -167,6 +168,12 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupComm
     RETURN_IF_ERROR(
         AccessRestorer(cluster, &work->progress).Withhold(&settings.access, /*also_mode=*/true));
   RETURN_IF_ERROR(settings.AddTo(cluster, &work->progress));
+  // Regions may still lack a quorum, which must not keep the settings from being restored.
+  if (ClusterLink brief = cluster->WithPatience(std::chrono::seconds(5));
+      HasUnlistedKeyspaces(&brief).value_or(false))
+    work->progress.Warn(
+        "the cluster still has data of keyspaces that PD does not list; repeat this with a --time "
+        "at which they existed");
   if (json)
     return work->JsonOutput(RestoredJson({.source = catalog.cluster_id, .ts = source.TxnTime()}));
   return fmt::format("Restored keyspaces and settings as of {}.\n", TimeText(source.TxnTime()));
