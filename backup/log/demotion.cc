@@ -110,6 +110,8 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
             "--reload` then makes it a standby",
             tenure.end.value().successor, TimeText(tenure.end.value().ts));
       case DemotionStep::kStayDeposed:
+        // The run that has deposed it may have died before its fence was set.
+        RETURN_IF_ERROR(BeginFence(DemotionPhase::kDeposed, state_.generation, epoch.id));
         return Aborted(
             "this cluster stays read-only, because a standby has replaced it, although {} no "
             "longer "
