@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
 #include "protocol/backup.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::client {
 namespace {
@@ -16,7 +17,25 @@ constexpr std::string_view kChangesFolder =
 
 std::string RecordName(uint64_t ts) { return fmt::format("{:020}", ts); }
 
+// The folders of other clusters in which this one may have a tenure.
+absl::StatusOr<std::vector<uint64_t>> InheritedFolders(ClusterLink* cluster,
+                                                       Repository* repository) {
+  std::vector<uint64_t> folders;
+  if (!cluster->has_extensions()) return folders;
+  ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
+  if (claim.state().standby) return std::vector{claim.state().source};
+  // A PD that was rebuilt or forced may have lost that record.
+  ASSIGN_OR_RETURN(const std::string rebuilt, cluster->items().Read(protocol::kRebuildItem));
+  ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(cluster));
+  if (rebuilt.empty() && !IsRecovery(epoch.id)) return folders;
+  ASSIGN_OR_RETURN(folders, repository->catalog().Clusters());
+  if (std::ranges::contains(folders, cluster->id())) folders.clear();
+  return folders;
+}
+
 }  // namespace
+
+bool IsRecovery(std::string_view epoch_id) { return epoch_id.starts_with("recovery"); }
 
 absl::StatusOr<protocol::HistoryEpoch> ReadEpoch(ClusterLink* cluster) {
   ASSIGN_OR_RETURN(const std::string item, cluster->items().Read(protocol::kHistoryItem));
@@ -37,11 +56,8 @@ protocol::HistoryEpoch NewEpoch(ClusterLink* cluster, std::string_view cause, ui
 }
 
 absl::StatusOr<Tenure> FindTenure(ClusterLink* cluster, Repository* repository) {
-  std::vector<uint64_t> folders = {cluster->id()};
-  if (cluster->has_extensions()) {
-    ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
-    if (claim.state().standby) folders.push_back(claim.state().source);
-  }
+  ASSIGN_OR_RETURN(std::vector<uint64_t> folders, InheritedFolders(cluster, repository));
+  folders.insert(folders.begin(), cluster->id());
   for (;; folders.pop_back()) {  // The cluster's own folder always has one.
     ASSIGN_OR_RETURN(const Succession succession,
                      repository->catalog().ReadSuccession(folders.back()));
@@ -113,8 +129,7 @@ absl::Status BackupRegistry::Check(const Manifest& backup) {
   // A PD of 0.1.0 sets only this item.
   ASSIGN_OR_RETURN(const std::string change,
                    cluster_.items().Read(protocol::kUnversionedChangeItem));
-  if (history != backup.history ||
-      (change != backup.unversioned_change && change.starts_with("recovery")))
+  if (history != backup.history || (change != backup.unversioned_change && IsRecovery(change)))
     return OutOfRange("there was a recovery or a restore since backup {} began", backup.name);
   ASSIGN_OR_RETURN(const std::string record,
                    cluster_.items().Read(folder_ + RecordName(backup.ts)));

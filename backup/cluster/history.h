@@ -10,6 +10,8 @@
 namespace tikv::client {
 
 absl::StatusOr<protocol::HistoryEpoch> ReadEpoch(ClusterLink* cluster);
+// Whether the epoch began with an unsafe recovery, or with a PD that was rebuilt or forced.
+bool IsRecovery(std::string_view epoch_id);
 // With a random id.  It begins now, but not before `after_ts` has passed.
 protocol::HistoryEpoch NewEpoch(ClusterLink* cluster, std::string_view cause, uint64_t after_ts);
 

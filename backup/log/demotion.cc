@@ -93,7 +93,8 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
     ASSIGN_OR_RETURN(const Tenure tenure, DecideOffer(reason));
     if (state_.location != repository_->Id() && !tenure.end) return tenure;
 
-    switch (NextDemotionStep(state_, EndOf(tenure, claim.state()), epoch.id)) {
+    ASSIGN_OR_RETURN(const TenureEnd end, EndOf(tenure));
+    switch (NextDemotionStep(state_, end, epoch.id)) {
       case DemotionStep::kServe:
         return tenure;
       case DemotionStep::kReopen:
@@ -114,10 +115,14 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
         RETURN_IF_ERROR(BeginFence(DemotionPhase::kDeposed, state_.generation, epoch.id));
         return Aborted(
             "this cluster stays read-only, because a standby has replaced it, although {} no "
-            "longer "
-            "records that: check that it is mounted",
+            "longer records that: check that it is mounted",
             repository_->Url());
       case DemotionStep::kLeaveOpen:
+        if (end == TenureEnd::kForgotten)
+          return Aborted(
+              "this cluster was opened as a separate one, and {} belongs to its successor: use "
+              "another URL",
+              repository_->Url());
         RETURN_IF_ERROR(repository_->catalog().CheckNotPromoted(tenure.folder, tenure.generation));
         return tenure;
     }
@@ -139,18 +144,33 @@ absl::StatusOr<Tenure> Demotion::DecideOffer(std::string_view reason) {
                      repository_->Url());
 }
 
-TenureEnd Demotion::EndOf(const Tenure& tenure, const RestoreState& restore) const {
+absl::StatusOr<TenureEnd> Demotion::EndOf(const Tenure& tenure) {
   if (!tenure.end) {
     // In a later generation, the record is that of a run which has stalled (see BeginFence).
-    const bool is_deposed =
-        state_.phase == DemotionPhase::kDeposed && tenure.generation <= state_.generation;
-    return is_deposed ? TenureEnd::kForgotten : TenureEnd::kNotEnded;
+    const bool was_deposed =
+        (state_.phase == DemotionPhase::kDeposed || state_.phase == DemotionPhase::kOverridden) &&
+        tenure.generation <= state_.generation;
+    return was_deposed ? TenureEnd::kForgotten : TenureEnd::kNotEnded;
   }
-  if (tenure.end->clean() && tenure.end->handshake == state_.attempt) return TenureEnd::kHandedOver;
+  if (tenure.end->clean() && tenure.end->handshake == state_.attempt &&
+      state_.phase != DemotionPhase::kOverridden)
+    return TenureEnd::kHandedOver;
   // Under 0.2.0 an old primary stayed open, and may have been in use ever since.
-  const bool was_opened = restore.WasDetachedFrom(tenure.folder);
-  return !tenure.end->continues() || was_opened || !cluster_.can_hand_over() ? TenureEnd::kDetached
-                                                                             : TenureEnd::kReplaced;
+  if (!tenure.end->continues() || !cluster_.can_hand_over()) return TenureEnd::kDetached;
+  ASSIGN_OR_RETURN(const bool separated, IsSeparated(tenure.folder, tenure.generation));
+  return separated ? TenureEnd::kDetached : TenureEnd::kReplaced;
+}
+
+absl::StatusOr<bool> Demotion::IsSeparated(uint64_t folder, uint64_t generation) {
+  ASSIGN_OR_RETURN(const DemotionState demotion, Read(&cluster_));
+  ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(&cluster_, RestoreClaim::Scope::kWhole));
+  Handshake handshake(repository_, folder, generation);
+  // A standby that still follows has no attempt either.
+  const bool detached = claim.state().WasDetachedFrom(folder) &&
+                        (!claim.state().unfinished() || claim.state().aborted());
+  if (demotion.phase != DemotionPhase::kOverridden && !detached) return handshake.IsSeparated();
+  handshake.MarkSeparated().IgnoreError();  // The bucket may be read-only for it by now.
+  return true;
 }
 
 absl::Status Demotion::Reopen() {

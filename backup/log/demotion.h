@@ -12,7 +12,7 @@ namespace tikv::client {
 // has lost gives Unavailable.  Calls block.  Not thread-safe, except for Check.
 class Demotion {
  public:
-  // Both must outlive it.  Only Settle and StopWrites use the repository.
+  // Both must outlive it.  Override does not use the repository.
   Demotion(ClusterLink* cluster, Repository* repository)
       : cluster_(*cluster), repository_(repository) {}
 
@@ -25,6 +25,9 @@ class Demotion {
   absl::StatusOr<std::optional<Tenure>> Settle(std::string_view reason);
   // Lets clients write, whatever the bucket says.
   absl::Status Override();
+  // Whether the user has opened the cluster since its tenure of that generation has ended.  If only
+  // PD knows that, this tells the bucket too.
+  absl::StatusOr<bool> IsSeparated(uint64_t folder, uint64_t generation);
 
   // ---- a handover, in this order; Settle must follow ----
 
@@ -41,7 +44,7 @@ class Demotion {
   absl::Status MoveTo(DemotionPhase next, const std::map<std::string_view, std::string>& also = {});
   absl::Status BeginFence(DemotionPhase next, uint64_t generation, const std::string& epoch);
   absl::StatusOr<Tenure> DecideOffer(std::string_view reason);
-  TenureEnd EndOf(const Tenure& tenure, const RestoreState& restore) const;
+  absl::StatusOr<TenureEnd> EndOf(const Tenure& tenure);
   absl::Status Reopen();
   absl::Status BecomeStandby(const Tenure& tenure, const protocol::HistoryEpoch& epoch);
   Fence OwnFence() const { return {protocol::FenceKind::kReadOnly, state_.token}; }

@@ -24,8 +24,8 @@ bool DemotionState::MayMoveTo(DemotionPhase next) const {
 DemotionStep NextDemotionStep(const DemotionState& state, TenureEnd end, const std::string& epoch) {
   using enum DemotionStep;
   if (end == TenureEnd::kNotEnded) return state.phase == DemotionPhase::kNone ? kServe : kReopen;
-  if (end == TenureEnd::kForgotten) return kStayDeposed;
   if (state.phase == DemotionPhase::kOverridden) return kLeaveOpen;
+  if (end == TenureEnd::kForgotten) return kStayDeposed;
   if (end == TenureEnd::kDetached) return state.under_way() ? kReopen : kLeaveOpen;
   // After a recovery, the cluster may no longer have what it has handed over.
   const bool is_intact = state.phase == DemotionPhase::kOffered && state.epoch == epoch;

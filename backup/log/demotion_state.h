@@ -41,7 +41,7 @@ struct DemotionState {
 // What the bucket says of the cluster's generation.
 enum class TenureEnd {
   kNotEnded,
-  kForgotten,   // It has no record of the end for which the cluster was deposed.
+  kForgotten,   // It has no record of the end for which the cluster was once deposed.
   kHandedOver,  // By this very attempt.
   kReplaced,    // In any other way.
   kDetached,    // It has ended, but the cluster is meant to go on by itself.

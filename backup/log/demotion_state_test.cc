@@ -26,8 +26,9 @@ TEST(Demotion, OnlyAnIntactPrimaryFollowsWithItsOwnData) {
   EXPECT_EQ(Next(kOffered, kReplaced), kDepose);
 }
 
-TEST(Demotion, ABucketThatForgetsThePromotionReopensNothing) {
+TEST(Demotion, ABucketThatForgetsThePromotionChangesNothing) {
   EXPECT_EQ(Next(kDeposed, kForgotten), kStayDeposed);
+  EXPECT_EQ(Next(kOverridden, kForgotten), kLeaveOpen);
 }
 
 TEST(Demotion, AClusterThatTheUserHasOpenedStaysOpen) {

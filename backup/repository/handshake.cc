@@ -105,6 +105,10 @@ absl::StatusOr<bool> Handshake::IsDecided(const std::string& id) {
   return Exists(PathOf(id, "outcome"));
 }
 
+absl::Status Handshake::MarkSeparated() { return objects_.Put(Folder() + "/separated", "{}"); }
+
+absl::StatusOr<bool> Handshake::IsSeparated() { return Exists(Folder() + "/separated"); }
+
 absl::StatusOr<bool> Handshake::IsExclusive() { return HasConditionalPut(&objects_, Folder()); }
 
 }  // namespace tikv::client

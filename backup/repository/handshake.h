@@ -69,6 +69,10 @@ class Handshake {
   // The successor and the backup of the last request's offer, unless that was cancelled.
   absl::StatusOr<std::optional<Promotion>> StandingOffer();
   absl::StatusOr<bool> IsDecided(const std::string& id);
+  // That the user has opened the generation's primary as a separate cluster after its end.  Its PD
+  // knows that too, but may be lost.
+  absl::Status MarkSeparated();
+  absl::StatusOr<bool> IsSeparated();
   // False if the bucket has no conditional put.
   absl::StatusOr<bool> IsExclusive();
 

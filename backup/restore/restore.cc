@@ -120,12 +120,22 @@ class RestoreRun {
     return absl::OkStatus();
   }
 
+  // Since the epoch that this cluster has its data from.
+  absl::StatusOr<bool> SourceWasRecovered() {
+    ASSIGN_OR_RETURN(protocol::HistoryEpoch own, ReadEpoch(&cluster_));
+    if (claim_.state().follows())
+      own = protocol::HistoryEpoch::Decode(claim_.standby().source_epoch, 0);
+    const protocol::HistoryEpoch source = SourceEpoch();
+    std::vector<std::string> newest_first = {source.id};
+    for (const auto& ancestor : source.ancestors) newest_first.push_back(ancestor.id);
+    return std::any_of(newest_first.begin(), std::ranges::find(newest_first, own.id), IsRecovery);
+  }
+
   absl::Status PrepareReload() {
-    const std::string epoch = SourceEpoch().id;
-    const std::string followed = claim_.state().standby.value_or(StandbyState()).source_epoch;
-    const bool after_recovery =
-        epoch.starts_with("recovery") && epoch != protocol::HistoryEpoch::Decode(followed, 0).id;
-    RETURN_IF_ERROR(CheckSameKeyspaceIds(&cluster_, settings_.keyspaces, after_recovery));
+    ASSIGN_OR_RETURN(const bool after_recovery, SourceWasRecovered());
+    RETURN_IF_ERROR(CheckSameKeyspaceIds(
+        &cluster_, settings_.keyspaces,
+        {.after_recovery = after_recovery, .is_standby = claim_.state().follows()}));
     StandbyState unused;
     return claim_.state().fenced() ? absl::OkStatus()
                                    : AdoptOwnSettings(claim_, &unused, &progress_);

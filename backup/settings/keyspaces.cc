@@ -242,22 +242,22 @@ absl::Status FollowKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progre
   return cluster->items().Write(kFollowedKeyspacesItem, JsonText(listed));
 }
 
-absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces,
-                                  bool after_recovery) {
+absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces, ReloadFacts facts) {
   const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
   if (wanted.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
   for (const auto& [id, own] : used) {
     const bool is_gone = own.is_null() || IsBeingPurged(own);
     const auto source = wanted.find(id);
-    if (after_recovery && source == wanted.end() && !is_gone)
+    if (source == wanted.end() && (is_gone || (facts.is_standby && AwaitsDeletion(own)))) continue;
+    if (source == wanted.end() && facts.after_recovery)
       return FailedPrecondition(
           "nothing was deleted: the primary no longer lists keyspace {}, and may have lost it in a "
-          "recovery. If so, run `restore --settings-only` there; if it was deleted, make the "
-          "standby from a new cluster",
+          "recovery. If so, run `restore --settings-only` there, with a --time before that; if it "
+          "was deleted, make the standby from a new cluster",
           Printable(TextAt(own, "name")));
     const bool fits = source == wanted.end()
-                          ? is_gone || id < wanted.rbegin()->first
+                          ? id < wanted.rbegin()->first
                           : IsBeingPurged(source->second) ||
                                 (!is_gone && TextAt(own, "name") == TextAt(source->second, "name"));
     if (!fits)

@@ -32,11 +32,15 @@ absl::Status RestoreKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspa
 // The same for a standby, which also deletes those that only earlier calls have listed.
 absl::Status FollowKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces,
                              Progress* progress);
+// What is known of a cluster that is to be loaded anew.
+struct ReloadFacts {
+  bool after_recovery = false;  // The source's PD may have lost keyspaces that it has not purged.
+  bool is_standby = false;      // Its keyspaces await deletion only if the source has purged them.
+};
 // FailedPrecondition if the cluster has used an id in another way than the source has or may yet.
-// PD never gives an id to a second keyspace.  `after_recovery`: the source's PD may have lost
-// keyspaces, so one that it does not list must not be taken for purged.
+// PD never gives an id to a second keyspace.
 absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces,
-                                  bool after_recovery);
+                                  ReloadFacts facts);
 // FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken.
 absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
 // Whether the cluster has data of keyspaces that its PD does not list.

@@ -91,12 +91,14 @@ class Follower {
                        "makes it a standby")
                  : absl::OkStatus();
     ASSIGN_OR_RETURN(const Catalog catalog, ChooseCatalog(&repository_, {options_.cluster_id}));
-    const bool replaced = catalog.succession.LastTenureOf(cluster_.id(), catalog.cluster_id) &&
-                          catalog.succession.Primary(catalog.cluster_id) != cluster_.id();
+    const std::optional<uint64_t> tenure =
+        catalog.succession.LastTenureOf(cluster_.id(), catalog.cluster_id);
+    if (!tenure || catalog.succession.Primary(catalog.cluster_id) == cluster_.id())
+      return absl::OkStatus();
     // It has a life of its own then, which a service that restarts must not end.
-    const bool was_opened =
-        demotion.phase == DemotionPhase::kOverridden || state().WasDetachedFrom(catalog.cluster_id);
-    if (!replaced || was_opened) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const bool separated,
+                     Demotion(&cluster_, &repository_).IsSeparated(catalog.cluster_id, *tenure));
+    if (separated || state().WasDetachedFrom(catalog.cluster_id)) return absl::OkStatus();
     // A writer that finished this handover later would overwrite the state of the new standby.
     ASSIGN_OR_RETURN(const DemotionState latest, Demotion::Read(&cluster_));
     if (latest.phase == DemotionPhase::kOffered) {
@@ -238,10 +240,33 @@ absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repositor
   }
 }
 
+// Only a cluster that has finished its promotion writes the log.
+absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository,
+                                     const RestoreState& state) {
+  ASSIGN_OR_RETURN(const Succession succession, repository->catalog().ReadSuccession(state.source));
+  if (succession.promotions.empty() || succession.promotions.back().successor != cluster->id())
+    return absl::OkStatus();
+  ASSIGN_OR_RETURN(const LogIndex index,
+                   repository->catalog().LoadLog(state.source, succession.promotions.back().ts));
+  ASSIGN_OR_RETURN(RestoreClaim now, StandbyRun::ReadClaim(cluster));
+  if (!index.HasGeneration(succession.promotions.size()) || !now.state().follows())
+    return absl::OkStatus();
+  return FailedPrecondition(
+      "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
+      "If "
+      "its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
+      "clients "
+      "away, and promote another standby");
+}
+
 // A former primary is this process's to keep up, unless another run does it.  Any other standby has
 // a run of its own.
 absl::Status AwaitPromotion(ClusterLink* cluster, Repository* repository, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
+  // A bucket that is away for a moment must not end the wait.
+  if (absl::Status checked = CheckRemembersPromotion(cluster, repository, claim.state());
+      absl::IsFailedPrecondition(checked))
+    return checked;
   progress->Note("the cluster is a standby; it will write the log once it is promoted");
   // The other run may only be slow, so it gets more time after each takeover.
   for (Duration patience = std::chrono::seconds(30);; patience *= 2) {

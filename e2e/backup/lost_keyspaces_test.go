@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -90,6 +91,33 @@ func TestAStandbyDoesNotPurgeKeyspacesThatItsPrimaryHasLost(t *testing.T) {
 	written := primary.awaitLog(writer) // The piece before may have read the settings too early.
 	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url, "--reload")), written)
 	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "later")
+}
+
+func TestAStandbyRemembersARebuildAcrossASwitchover(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := withKeyspaces(t, url, "shop", "gone"), withKeyspaces(t, url)
+	primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	writer := primary.followInto(url)
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+	primary.ctl("keyspace", "delete", "gone", "--yes", "--grace", "0s")
+	standby.awaitWhile(follower, "the purge", func() bool { return strings.Contains(standby.ctl("keyspace", "list"), "deletion waits") })
+	writer.kill()
+	follower.kill()
+	primary.loseAndRebuildPD()
+	primary.ctl("keyspace", "create", "fresh")
+	p := newPair(url, primary, withKeyspaces(t, url))
+	p.switchOver()
+	p.catchUp()
+	standby.refuses("no longer lists keyspace shop", "standby", "follow", url, "--reload")
+
+	// One that it has seen purged is no obstacle.
+	must(t, p.primary.Admin("POST", "/pd/api/v2/keyspaces/id", `{"id": 1, "name": "shop", "config": {"gc_management_type": "keyspace_level"}}`, nil))
+	p.primary.awaitLog(p.writers[p.primary])
+	written := p.primary.awaitLog(p.writers[p.primary])
+	standby.awaitStandby(standby.launch(standby.command("standby", "follow", url, "--reload")), written)
+	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "v")
 }
 
 func TestARestoreRefusesClashingKeyspacesBeforeItClosesTheCluster(t *testing.T) {

@@ -426,39 +426,13 @@ func TestAPrimaryWhoseFolderIsUnmountedAfterItsOfferStaysReadOnly(t *testing.T) 
 	contains(t, run.output(), "The cluster takes writes")
 	second.ctl("txn", "put", "a", "2")
 
-	away := filepath.Join(t.TempDir(), "away")
-	must(t, os.Rename(p.url, away))
-	must(t, os.Mkdir(p.url, 0o755))
+	remount := unmount(t, p.url)
 	first.refuses("has lost the switchover's file", "backup", "follow", p.url)
 	first.refuses("is read-only", "txn", "put", "a", "3")
 
-	must(t, os.RemoveAll(p.url))
-	must(t, os.Rename(away, p.url))
+	remount()
 	first.awaitStandby(first.launch(first.command("backup", "follow", p.url)), second.awaitLog(second.followInto(p.url)))
 	contains(t, first.pairs(), "a 2")
-}
-
-func TestAnEmptiedFolderDoesNotUndoAPromotion(t *testing.T) {
-	t.Parallel()
-	url := t.TempDir()
-	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
-	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, second)
-	p.writers[first].kill()
-	second.ctl("standby", "promote", url, "--accept-loss")
-	second.awaitLog(p.writers[second])
-	p.writers[second].kill()
-	first.refuses("this cluster is read-only", "backup", "follow", url)
-
-	must(t, os.RemoveAll(url))
-	must(t, os.Mkdir(url, 0o755))
-	first.refuses("stays read-only", "backup", "follow", url)
-	first.refuses("read-only", "txn", "put", "a", "2")
-	second.refuses("with --stop first", "backup", "follow", url)
-	second.ctl("backup", "follow", "--stop")
-	second.followInto(url)
-	first.ctl("restore", "--abort", "--keep-data")
-	first.ctl("txn", "put", "a", "2")
 }
 
 // It takes six seconds to notice a dead connection, which would use up the pause.

@@ -1,0 +1,97 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// failedOver returns a pair whose standby has replaced its primary, and writes the log.
+func failedOver(t *testing.T) (url string, old, promoted *site, writer *daemon) {
+	url = t.TempDir()
+	old, promoted = single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	old.ctl("txn", "put", "a", "1")
+	p := newPair(url, old, promoted)
+	p.writers[old].kill()
+	promoted.ctl("standby", "promote", url, "--accept-loss")
+	promoted.awaitLog(p.writers[promoted])
+	old.refuses("this cluster is read-only", "backup", "follow", url)
+	return url, old, promoted, p.writers[promoted]
+}
+
+// unmount leaves an empty folder in the place of a location.
+func unmount(t *testing.T, url string) (remount func()) {
+	away := filepath.Join(t.TempDir(), "away")
+	must(t, os.Rename(url, away))
+	must(t, os.Mkdir(url, 0o755))
+	return func() {
+		must(t, os.RemoveAll(url))
+		must(t, os.Rename(away, url))
+	}
+}
+
+func TestAnEmptiedFolderDoesNotUndoAPromotion(t *testing.T) {
+	t.Parallel()
+	url, old, promoted, writer := failedOver(t)
+	writer.kill()
+	unmount(t, url)
+	old.refuses("stays read-only", "backup", "follow", url)
+	old.refuses("read-only", "txn", "put", "a", "2")
+	promoted.refuses("with --stop first", "backup", "follow", url)
+	promoted.ctl("backup", "follow", "--stop")
+	promoted.followInto(url)
+}
+
+func TestASeparatedPrimaryStaysSeparate(t *testing.T) {
+	t.Parallel()
+	url, old, _, writer := failedOver(t)
+	writer.kill()
+	old.ctl("restore", "--abort", "--keep-data")
+	keepsItsData := func(value string) {
+		old.ctl("txn", "put", "own", value)
+		old.refuses("backups here end at", "backup", "follow", url)
+		old.command("standby", "follow", url, "--reload").Run()
+		contains(t, old.pairs(), "own "+value)
+		old.ctl("txn", "put", "a", value)
+	}
+	remount := unmount(t, url)
+	old.refuses("opened as a separate one", "backup", "follow", url)
+	remount()
+	keepsItsData("remounted")
+	old.loseAndRebuildPD()
+	keepsItsData("rebuilt")
+}
+
+func TestAPromotedClusterKeepsItsFolderAfterARebuildOfPD(t *testing.T) {
+	t.Parallel()
+	url, old, promoted, writer := failedOver(t)
+	writer.kill()
+	promoted.loseAndRebuildPD()
+	writer = promoted.followInto(url)
+	folders, err := os.ReadDir(url)
+	must(t, err)
+	require.Len(t, folders, 1)
+	contains(t, promoted.ctl("restore", url, "--settings-only"), "before PD was rebuilt")
+
+	promoted.ctl("txn", "put", "a", "2")
+	old.awaitStandby(old.launch(old.command("standby", "follow", url, "--reload")), promoted.awaitLog(writer))
+	require.NotContains(t, old.ctl("standby", "promote", url, handshake), "are lost")
+	contains(t, old.pairs(), "a 2")
+	promoted.refuses("tikv-ctl:", "txn", "put", "a", "3")
+}
+
+func TestAWriterReportsAPDFromBeforeThePromotion(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	rollBack := second.copyVolumes(second.Stores[0], second.PDs[0])
+	p.switchOver()
+	p.catchUp()
+	p.writers[second].kill()
+	rollBack()
+	second.refuses("its PD has data from before that", "backup", "follow", url)
+}
