@@ -17,20 +17,30 @@ constexpr std::string_view kChangesFolder =
 
 std::string RecordName(uint64_t ts) { return fmt::format("{:020}", ts); }
 
-// The folders of other clusters in which this one may have a tenure.
-absl::StatusOr<std::vector<uint64_t>> InheritedFolders(ClusterLink* cluster,
-                                                       Repository* repository) {
-  std::vector<uint64_t> folders;
-  if (!cluster->has_extensions()) return folders;
+// The folder of another cluster in which this one may have a tenure.
+absl::StatusOr<std::optional<uint64_t>> InheritedFolder(ClusterLink* cluster,
+                                                        Repository* repository) {
+  if (!cluster->has_extensions()) return std::nullopt;
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
-  if (claim.state().standby) return std::vector{claim.state().source};
+  if (claim.state().standby) return claim.state().source;
   // A PD that was rebuilt or forced may have lost that record.
   ASSIGN_OR_RETURN(const std::string rebuilt, cluster->items().Read(protocol::kRebuildItem));
   ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(cluster));
-  if (rebuilt.empty() && !IsRecovery(epoch.id)) return folders;
-  ASSIGN_OR_RETURN(folders, repository->catalog().Clusters());
-  if (std::ranges::contains(folders, cluster->id())) folders.clear();
-  return folders;
+  if (rebuilt.empty() && !IsRecovery(epoch.id)) return std::nullopt;
+  ASSIGN_OR_RETURN(const std::vector<uint64_t> all, repository->catalog().Clusters());
+  absl::Status unreadable;
+  for (const uint64_t folder : all) {
+    const absl::StatusOr<Succession> succession = repository->catalog().ReadSuccession(folder);
+    if (absl::IsDataLoss(succession.status()) || absl::IsPermissionDenied(succession.status())) {
+      unreadable.Update(succession.status());
+      continue;
+    }
+    RETURN_IF_ERROR(succession.status());
+    if (folder != cluster->id() && succession->LastTenureOf(cluster->id(), folder)) return folder;
+  }
+  // A folder that cannot be read may be this cluster's, unless it has one of its own.
+  if (!std::ranges::contains(all, cluster->id())) RETURN_IF_ERROR(unreadable);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -56,8 +66,9 @@ protocol::HistoryEpoch NewEpoch(ClusterLink* cluster, std::string_view cause, ui
 }
 
 absl::StatusOr<Tenure> FindTenure(ClusterLink* cluster, Repository* repository) {
-  ASSIGN_OR_RETURN(std::vector<uint64_t> folders, InheritedFolders(cluster, repository));
-  folders.insert(folders.begin(), cluster->id());
+  std::vector<uint64_t> folders = {cluster->id()};
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> inherited, InheritedFolder(cluster, repository));
+  if (inherited) folders.push_back(*inherited);
   for (;; folders.pop_back()) {  // The cluster's own folder always has one.
     ASSIGN_OR_RETURN(const Succession succession,
                      repository->catalog().ReadSuccession(folders.back()));

@@ -88,10 +88,11 @@ struct RestoreState {
   bool follows() const {
     return phase == RestorePhase::kFollowing || phase == RestorePhase::kPromoting;
   }
-  // Of an open cluster: whether it was a standby of that folder, and was opened without succeeding
-  // the primary.
-  bool WasDetachedFrom(uint64_t folder) const {
-    return standby && source == folder && (aborted() || standby->attempt.empty());
+  // Whether it was a standby of that folder after its tenure of generation `tenure`, and was opened
+  // without succeeding the primary.
+  bool WasDetachedFrom(uint64_t folder, uint64_t tenure) const {
+    return standby && source == folder && generation >= tenure &&
+           (aborted() || (sealed() && standby->attempt.empty()));
   }
   uint64_t Primary() const { return primary != 0 ? primary : source; }
 

@@ -157,18 +157,20 @@ absl::StatusOr<TenureEnd> Demotion::EndOf(const Tenure& tenure) {
     return TenureEnd::kHandedOver;
   // Under 0.2.0 an old primary stayed open, and may have been in use ever since.
   if (!tenure.end->continues() || !cluster_.can_hand_over()) return TenureEnd::kDetached;
-  ASSIGN_OR_RETURN(const bool separated, IsSeparated(tenure.folder, tenure.generation));
+  ASSIGN_OR_RETURN(const bool separated, IsSeparated(tenure));
   return separated ? TenureEnd::kDetached : TenureEnd::kReplaced;
 }
 
-absl::StatusOr<bool> Demotion::IsSeparated(uint64_t folder, uint64_t generation) {
+absl::StatusOr<bool> Demotion::IsSeparated(const Tenure& tenure) {
   ASSIGN_OR_RETURN(const DemotionState demotion, Read(&cluster_));
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(&cluster_, RestoreClaim::Scope::kWhole));
-  Handshake handshake(repository_, folder, generation);
-  // A standby that still follows has no attempt either.
-  const bool detached = claim.state().WasDetachedFrom(folder) &&
-                        (!claim.state().unfinished() || claim.state().aborted());
-  if (demotion.phase != DemotionPhase::kOverridden && !detached) return handshake.IsSeparated();
+  Handshake handshake(repository_, tenure.folder, tenure.generation);
+  // The token has the time of the fence that the user has lifted.  A later promotion is another.
+  const bool overridden =
+      demotion.phase == DemotionPhase::kOverridden &&
+      protocol::FenceToken(protocol::FenceKind::kReadOnly, tenure.end.value().ts) <= demotion.token;
+  if (!overridden && !claim.state().WasDetachedFrom(tenure.folder, tenure.generation))
+    return handshake.IsSeparated();
   handshake.MarkSeparated().IgnoreError();  // The bucket may be read-only for it by now.
   return true;
 }

@@ -25,9 +25,9 @@ class Demotion {
   absl::StatusOr<std::optional<Tenure>> Settle(std::string_view reason);
   // Lets clients write, whatever the bucket says.
   absl::Status Override();
-  // Whether the user has opened the cluster since its tenure of that generation has ended.  If only
+  // Whether the user has opened the cluster since that tenure's end, which it must have.  If only
   // PD knows that, this tells the bucket too.
-  absl::StatusOr<bool> IsSeparated(uint64_t folder, uint64_t generation);
+  absl::StatusOr<bool> IsSeparated(const Tenure& tenure);
 
   // ---- a handover, in this order; Settle must follow ----
 

@@ -24,7 +24,9 @@ bool DemotionState::MayMoveTo(DemotionPhase next) const {
 DemotionStep NextDemotionStep(const DemotionState& state, TenureEnd end, const std::string& epoch) {
   using enum DemotionStep;
   if (end == TenureEnd::kNotEnded) return state.phase == DemotionPhase::kNone ? kServe : kReopen;
-  if (state.phase == DemotionPhase::kOverridden) return kLeaveOpen;
+  // It has been replaced again, so the override is dropped first.
+  if (state.phase == DemotionPhase::kOverridden)
+    return end == TenureEnd::kReplaced ? kReopen : kLeaveOpen;
   if (end == TenureEnd::kForgotten) return kStayDeposed;
   if (end == TenureEnd::kDetached) return state.under_way() ? kReopen : kLeaveOpen;
   // After a recovery, the cluster may no longer have what it has handed over.

@@ -32,9 +32,14 @@ TEST(Demotion, ABucketThatForgetsThePromotionChangesNothing) {
 }
 
 TEST(Demotion, AClusterThatTheUserHasOpenedStaysOpen) {
-  EXPECT_EQ(Next(kOverridden, kReplaced), kLeaveOpen);
+  EXPECT_EQ(Next(kOverridden, kDetached), kLeaveOpen);
   EXPECT_EQ(Next(kNone, kDetached), kLeaveOpen);
   EXPECT_FALSE(DemotionState{kOverridden}.MayMoveTo(kDeposed));
+}
+
+TEST(Demotion, AnOverrideDoesNotCoverALaterPromotion) {
+  EXPECT_EQ(Next(kOverridden, kReplaced), kReopen);
+  EXPECT_EQ(Next(kNone, kReplaced), kDepose);
 }
 
 }  // namespace

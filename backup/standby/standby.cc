@@ -91,14 +91,17 @@ class Follower {
                        "makes it a standby")
                  : absl::OkStatus();
     ASSIGN_OR_RETURN(const Catalog catalog, ChooseCatalog(&repository_, {options_.cluster_id}));
-    const std::optional<uint64_t> tenure =
-        catalog.succession.LastTenureOf(cluster_.id(), catalog.cluster_id);
-    if (!tenure || catalog.succession.Primary(catalog.cluster_id) == cluster_.id())
+    const Succession& succession = catalog.succession;
+    const std::optional<uint64_t> generation =
+        succession.LastTenureOf(cluster_.id(), catalog.cluster_id);
+    if (!generation || succession.Primary(catalog.cluster_id) == cluster_.id())
       return absl::OkStatus();
+    const Tenure tenure{.folder = catalog.cluster_id,
+                        .generation = *generation,
+                        .end = succession.promotions.at(*generation)};
     // It has a life of its own then, which a service that restarts must not end.
-    ASSIGN_OR_RETURN(const bool separated,
-                     Demotion(&cluster_, &repository_).IsSeparated(catalog.cluster_id, *tenure));
-    if (separated || state().WasDetachedFrom(catalog.cluster_id)) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const bool separated, Demotion(&cluster_, &repository_).IsSeparated(tenure));
+    if (separated) return absl::OkStatus();
     // A writer that finished this handover later would overwrite the state of the new standby.
     ASSIGN_OR_RETURN(const DemotionState latest, Demotion::Read(&cluster_));
     if (latest.phase == DemotionPhase::kOffered) {
@@ -272,6 +275,9 @@ absl::Status AwaitPromotion(ClusterLink* cluster, Repository* repository, Progre
   for (Duration patience = std::chrono::seconds(30);; patience *= 2) {
     if (WasPrimary(claim.state())) {
       const absl::Status followed = FollowLog(cluster, repository, {}, progress);
+      // Each restart of this service takes over, so it leaves time for a run with --reload to
+      // begin.
+      if (absl::IsFailedPrecondition(followed)) cluster->threads().Sleep(std::chrono::seconds(5));
       if (!absl::IsAborted(followed)) RETURN_IF_ERROR(followed);
     }
     ASSIGN_OR_RETURN(const bool stalled,

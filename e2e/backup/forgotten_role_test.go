@@ -3,6 +3,7 @@ package backup
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,6 +20,19 @@ func failedOver(t *testing.T) (url string, old, promoted *site, writer *daemon) 
 	promoted.awaitLog(p.writers[promoted])
 	old.refuses("this cluster is read-only", "backup", "follow", url)
 	return url, old, promoted, p.writers[promoted]
+}
+
+func (s *site) clusterID() string {
+	var cluster struct{ ID uint64 }
+	must(s.t, s.Admin("GET", "/pd/api/v1/cluster", "", &cluster))
+	return strconv.FormatUint(cluster.ID, 10)
+}
+
+// isReplacedBy lets a standby fail over, and checks that the primary's writer then closes the primary.
+func (s *site) isReplacedBy(standby *site, url string) {
+	standby.ctl("standby", "promote", url, "--accept-loss")
+	s.refuses("this cluster is read-only", "backup", "follow", url)
+	s.refuses("read-only", "txn", "put", "a", "late")
 }
 
 // unmount leaves an empty folder in the place of a location.
@@ -64,15 +78,31 @@ func TestASeparatedPrimaryStaysSeparate(t *testing.T) {
 	keepsItsData("rebuilt")
 }
 
+func TestASeparatedPrimaryCanBeReplacedAgain(t *testing.T) {
+	t.Parallel()
+	url, old, _, writer := failedOver(t)
+	writer.kill()
+	old.ctl("restore", "--abort", "--keep-data")
+	old.ctl("backup", "follow", "--stop")
+	other := filepath.Join(url, "other")
+	p := newPair(other, old, single(t, allow(url)+quickFeed))
+	p.writers[old].kill()
+	old.isReplacedBy(p.standby, other)
+}
+
 func TestAPromotedClusterKeepsItsFolderAfterARebuildOfPD(t *testing.T) {
 	t.Parallel()
 	url, old, promoted, writer := failedOver(t)
 	writer.kill()
+	// Neither a folder of its own nor damage in a stranger's may lead it astray.
+	own, strangers := filepath.Join(url, promoted.clusterID()), filepath.Join(url, "9000000000000000000")
+	must(t, os.Mkdir(own, 0o755))
+	must(t, os.Mkdir(strangers, 0o755))
+	must(t, os.WriteFile(filepath.Join(strangers, ".promoted.json"), []byte("{"), 0o644))
 	promoted.loseAndRebuildPD()
 	writer = promoted.followInto(url)
-	folders, err := os.ReadDir(url)
-	must(t, err)
-	require.Len(t, folders, 1)
+	must(t, os.Remove(own)) // It is still empty.
+	must(t, os.RemoveAll(strangers))
 	contains(t, promoted.ctl("restore", url, "--settings-only"), "before PD was rebuilt")
 
 	promoted.ctl("txn", "put", "a", "2")
@@ -94,4 +124,12 @@ func TestAWriterReportsAPDFromBeforeThePromotion(t *testing.T) {
 	p.writers[second].kill()
 	rollBack()
 	second.refuses("its PD has data from before that", "backup", "follow", url)
+
+	// Opened as the error says, it is a primary like any other.
+	p.writers[first].kill()
+	second.ctl("restore", "--abort", "--keep-data")
+	writer := second.followInto(url)
+	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(writer))
+	writer.kill()
+	second.isReplacedBy(first, url)
 }
