@@ -8,6 +8,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -88,10 +89,10 @@ struct RestoreState {
   bool follows() const {
     return phase == RestorePhase::kFollowing || phase == RestorePhase::kPromoting;
   }
-  // Whether it was a standby of that folder after its tenure of generation `tenure`, and was opened
-  // without succeeding the primary.
-  bool WasDetachedFrom(uint64_t folder, uint64_t tenure) const {
-    return standby && source == folder && generation >= tenure &&
+  // Whether it has followed that folder up to `end_ts` at least, and was then opened without
+  // succeeding the primary.
+  bool WasDetachedFrom(uint64_t folder, uint64_t end_ts) const {
+    return standby && source == folder && std::max(ts, standby->position) >= end_ts &&
            (aborted() || (sealed() && standby->attempt.empty()));
   }
   uint64_t Primary() const { return primary != 0 ? primary : source; }

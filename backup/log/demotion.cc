@@ -165,11 +165,12 @@ absl::StatusOr<bool> Demotion::IsSeparated(const Tenure& tenure) {
   ASSIGN_OR_RETURN(const DemotionState demotion, Read(&cluster_));
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(&cluster_, RestoreClaim::Scope::kWhole));
   Handshake handshake(repository_, tenure.folder, tenure.generation);
-  // The token has the time of the fence that the user has lifted.  A later promotion is another.
+  // Neither record covers a later promotion.  The token has the time of the fence that was lifted.
+  const uint64_t end_ts = tenure.end.value().ts;
   const bool overridden =
       demotion.phase == DemotionPhase::kOverridden &&
-      protocol::FenceToken(protocol::FenceKind::kReadOnly, tenure.end.value().ts) <= demotion.token;
-  if (!overridden && !claim.state().WasDetachedFrom(tenure.folder, tenure.generation))
+      protocol::FenceToken(protocol::FenceKind::kReadOnly, end_ts) <= demotion.token;
+  if (!overridden && !claim.state().WasDetachedFrom(tenure.folder, end_ts))
     return handshake.IsSeparated();
   handshake.MarkSeparated().IgnoreError();  // The bucket may be read-only for it by now.
   return true;

@@ -90,6 +90,23 @@ func TestASeparatedPrimaryCanBeReplacedAgain(t *testing.T) {
 	old.isReplacedBy(p.standby, other)
 }
 
+// Its folder has the same id at every location.
+func TestADetachedFirstPrimaryCanBeReplacedAgain(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	p.switchOver()
+	p.catchUp()
+	p.writers[first].kill()
+	first.ctl("standby", "promote", url, "--detach")
+	other := filepath.Join(url, "other")
+	p = newPair(other, first, single(t, allow(url)+quickFeed))
+	p.writers[first].kill()
+	first.isReplacedBy(p.standby, other)
+}
+
 func TestAPromotedClusterKeepsItsFolderAfterARebuildOfPD(t *testing.T) {
 	t.Parallel()
 	url, old, promoted, writer := failedOver(t)
