@@ -161,10 +161,22 @@ class Follower {
       Pin(catalog.cluster_id, options.source.point.ts, /*loading=*/true);
       return Restore(&cluster_, &repository_, &run_.claim(), options, &progress_).status();
     }();
-    // A pin before all backups must not stay if there was none to choose.
-    if (!state().standby || (!resumes && options.source.point.chain.empty()))
-      repository_.catalog().Unpin(catalog.cluster_id, cluster_.id()).IgnoreError();
-    return loaded.ok() ? BeginToFollow() : loaded;
+    if (loaded.ok()) return BeginToFollow();
+    CorrectPin(catalog.cluster_id);
+    return loaded;
+  }
+
+  // After a failed load.  The cluster has one pin, and another run may have made it a standby
+  // since.
+  void CorrectPin(uint64_t folder) {
+    absl::StatusOr<RestoreClaim> claim = StandbyRun::ReadClaim(&cluster_);
+    if (!claim.ok()) return;
+    const RestoreState& now = claim->state();
+    if (!now.standby || !now.unfinished() || now.aborted() || now.source != folder) {
+      repository_.catalog().Unpin(folder, cluster_.id()).IgnoreError();
+    } else if (now.follows()) {
+      Pin(folder, claim->standby().position, /*loading=*/false);
+    }
   }
 
   absl::Status Resume() {
