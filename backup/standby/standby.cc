@@ -268,10 +268,8 @@ absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repositor
     return absl::OkStatus();
   return FailedPrecondition(
       "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
-      "If "
-      "its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
-      "clients "
-      "away, and promote another standby");
+      "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
+      "clients away, and promote another standby");
 }
 
 // A former primary is this process's to keep up, unless another run does it.  Any other standby has
