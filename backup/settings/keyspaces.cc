@@ -265,6 +265,12 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces, R
           "nothing was deleted: this cluster's keyspace with id {} is not the primary's, and an id "
           "cannot be used again. Make the standby from a new cluster",
           id);
+    if (source != wanted.end() && !IsBeingPurged(source->second) &&
+        HasOwnGc(own) != HasOwnGc(source->second))
+      return FailedPrecondition(
+          "nothing was deleted: keyspace {} has another {} on the primary, and that cannot be "
+          "changed. Make the standby from a new cluster",
+          Printable(TextAt(own, "name")), kGcTypeItem);
   }
   return absl::OkStatus();
 }
@@ -282,13 +288,19 @@ absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
     if (IsBeingPurged(keyspace)) continue;
     const std::string name = TextAt(keyspace, "name");
     const auto own = used.find(id);
-    if (own == used.end() ? !taken_names.contains(name) : TextAt(own->second, "name") == name)
-      continue;
+    std::string_view clash;
+    if (own == used.end()) {
+      if (taken_names.contains(name)) clash = "has used that name otherwise";
+    } else if (TextAt(own->second, "name") != name) {
+      clash = "has used that id otherwise";
+    } else if (HasOwnGc(own->second) != HasOwnGc(keyspace)) {
+      clash = "has created it with another gc_management_type";
+    }
+    if (clash.empty()) continue;
     return FailedPrecondition(
-        "the backup needs keyspace {} with id {}, but this cluster has used that {} otherwise: use "
-        "a "
-        "new cluster, and create no keyspaces there, not even by keyspace.pre-alloc",
-        Printable(name), id, own == used.end() ? "name" : "id");
+        "the backup needs keyspace {} with id {}, but this cluster {}: use a new cluster, and "
+        "create no keyspaces there, not even by keyspace.pre-alloc",
+        Printable(name), id, clash);
   }
   return absl::OkStatus();
 }

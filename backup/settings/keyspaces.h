@@ -41,7 +41,8 @@ struct ReloadFacts {
 // PD never gives an id to a second keyspace.
 absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& keyspaces,
                                   ReloadFacts facts);
-// FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken.
+// FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken, or one of them
+// with another kind of GC.
 absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
 // Whether the cluster has data of keyspaces that its PD does not list.
 absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster);

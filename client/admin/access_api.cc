@@ -16,6 +16,10 @@ std::string KeyspacePath(const std::string& name) {
 
 bool AwaitsDeletion(const nlohmann::json& keyspace) { return keyspace.contains("deletion"); }
 
+bool HasOwnGc(const nlohmann::json& keyspace) {
+  return TextAt(MemberOf(keyspace, "config"), kGcTypeItem) == kOwnGcType;
+}
+
 absl::Status CheckTableKnown(const nlohmann::json& access) {
   if (NumberAt(access, "version") != 1) return absl::OkStatus();
   return Unavailable("PD was rebuilt, and waits for a store's copy of the grants");

@@ -19,6 +19,9 @@ inline constexpr char kKeyspacesPath[] = "/pd/api/v2/keyspaces";
 std::string KeyspacePath(const std::string& name);
 // `keyspace`: as PD shows it.
 bool AwaitsDeletion(const nlohmann::json& keyspace);
+// Whether it has its own safe points, which this config item decides at its creation.
+bool HasOwnGc(const nlohmann::json& keyspace);
+inline constexpr char kGcTypeItem[] = "gc_management_type", kOwnGcType[] = "keyspace_level";
 
 // Unavailable while a rebuilt PD waits for a store's copy of the table.  `access` is PD's answer.
 absl::Status CheckTableKnown(const nlohmann::json& access);

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "client/admin/access_api.h"
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/data_format.h"
 #include "lib/base/status.h"
@@ -14,8 +15,6 @@ namespace tikv::client {
 namespace {
 
 using nlohmann::json;
-
-constexpr char kGcTypeItem[] = "gc_management_type", kOwnGcType[] = "keyspace_level";
 
 absl::Status CheckKeyspaceName(const std::string& name) {
   const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '-'; };
@@ -54,9 +53,8 @@ std::string KeyspacesTable(const json& keyspaces) {
       notes += fmt::format("{}: the deletion waits: {}\n", CellOf(MemberOf(keyspace, "name")),
                            Printable(wait));
     }
-    const bool own_gc = TextAt(MemberOf(keyspace, "config"), kGcTypeItem) == kOwnGcType;
     rows.push_back({CellOf(MemberOf(keyspace, "id")), CellOf(MemberOf(keyspace, "name")),
-                    CellOf(MemberOf(keyspace, "state")), own_gc ? "own" : "shared",
+                    CellOf(MemberOf(keyspace, "state")), HasOwnGc(keyspace) ? "own" : "shared",
                     UnixTimeText(NumberAt(keyspace, "created_at")), PurgeTimeText(keyspace)});
   }
   return Align(rows) + (notes.empty() ? "" : "\n" + notes);

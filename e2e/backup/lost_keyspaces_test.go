@@ -135,3 +135,27 @@ func TestARestoreRefusesClashingKeyspacesBeforeItClosesTheCluster(t *testing.T) 
 	require.NotContains(t, fitting.ctl("restore", url), "warning")
 	contains(t, fitting.ctl("txn", "get", "--keyspace=shop", "k"), "v")
 }
+
+// PD sets a keyspace's kind of GC once, so the restore could not change it.
+func TestKeyspacesWithAnotherKindOfGCAreRefusedBeforehand(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := withKeyspaces(t, url, "shop"), withKeyspaces(t, url)
+	primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	writer := primary.followInto(url)
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+	writer.kill()
+	follower.kill()
+
+	target := withKeyspaces(t, url)
+	target.ctl("keyspace", "create", "shop", "--shared-gc")
+	target.refuses("gc_management_type", "restore", url)
+	target.ctl("txn", "put", "--keyspace=shop", "k", "own")
+
+	primary.loseAndRebuildPD()
+	must(t, primary.Admin("POST", "/pd/api/v2/keyspaces/id", `{"id": 1, "name": "shop"}`, nil))
+	primary.awaitLog(primary.followInto(url))
+	standby.refuses("gc_management_type", "standby", "follow", url, "--reload")
+	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+}
