@@ -81,7 +81,11 @@ absl::Status RestoreClaim::Acquire(const RestoreState& job,
         other.state_.job);
   std::map<std::string_view, std::string> also;
   if (replaces || !CanResume(job)) {
-    if (!replaces) RETURN_IF_ERROR(check_empty());  // A mistaken command must not lock clients out.
+    // A mistaken command must not lock clients out.
+    if (absl::Status empty = replaces ? absl::OkStatus() : check_empty(); !empty.ok()) {
+      RETURN_IF_ERROR(Check());  // The data may be that of a run which has overtaken this one.
+      return empty;
+    }
     state_ = job;
     if (!partial()) also[protocol::kHistoryItem] = job.history;
   }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 // stalledPair has a standby that lacks the primary's last commit, which only the full backup "late" will have.
@@ -192,4 +193,37 @@ func TestAPromotionFindsTheChainBehindSupersededBackups(t *testing.T) {
 		said := standby.allOutput("standby", "promote", url, "--accept-loss")
 		require.Equal(t, damaged, strings.Contains(said, "no intact backup from before"), said)
 	}
+}
+
+func TestAnOvertakenFirstLoadLeavesTheStandbyAndItsPin(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := single(t, allow(url)+quickFeed), single(t, allow(url))
+	primary.ctl("txn", "put", "a", "1")
+	writer := primary.followInto(url)
+	primary.awaitLog(writer)
+	writer.kill()
+	// A lease on the manifest holds the first run up once it has read PD's record.
+	manifests, _ := filepath.Glob(url + "/*/*/manifest.json")
+	require.Len(t, manifests, 1)
+	manifest, err := os.Open(manifests[0])
+	must(t, err)
+	_, err = unix.FcntlInt(manifest.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	must(t, err)
+	stale := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitWhile(stale, "its read", func() bool {
+		lease, err := unix.FcntlInt(manifest.Fd(), unix.F_GETLEASE, 0)
+		must(t, err)
+		return lease != unix.F_WRLCK
+	})
+	must(t, stale.Process.Signal(unix.SIGSTOP))
+	must(t, manifest.Close())
+
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitWhile(follower, "the load", func() bool { return strings.Contains(follower.out.String(), "following the log") })
+	must(t, stale.Process.Signal(unix.SIGCONT))
+	contains(t, stale.output(), "another run has taken over")
+	pins, _ := filepath.Glob(url + "/*/.standbys/*")
+	require.Len(t, pins, 1)
+	contains(t, standby.pairs(), "a 1")
 }
