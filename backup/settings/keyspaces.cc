@@ -138,6 +138,15 @@ absl::Status KeepClosed(const PdApi& pd, Json* keyspaces, Progress* progress) {
   return absl::OkStatus();
 }
 
+// Either may be the newer one: a PD that was forced may have missed a change.
+void WarnOfOtherState(const Json& own, const Json& backed_up, Progress* progress) {
+  const std::string state = TextAt(own, "state"), other = TextAt(backed_up, "state");
+  if (state == other || state == TextAt(WithoutDeletion(backed_up), "state")) return;
+  progress->Warn(fmt::format("keyspace {} is {} in the backup, but stays {}{}",
+                             Printable(TextAt(own, "name")), Printable(other), state,
+                             AwaitsDeletion(own) ? " and awaits deletion" : ""));
+}
+
 }  // namespace
 
 absl::StatusOr<Json> ReadKeyspaces(ClusterLink* cluster) {
@@ -253,8 +262,8 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces, R
     if (source == wanted.end() && facts.after_recovery)
       return FailedPrecondition(
           "nothing was deleted: the primary no longer lists keyspace {}, and may have lost it in a "
-          "recovery. If so, run `restore --settings-only` there, with a --time before that; if it "
-          "was deleted, make the standby from a new cluster",
+          "recovery. If so, run `restore --settings-only` there, with a --time before PD failed; "
+          "if it was deleted, make the standby from a new cluster",
           Printable(TextAt(own, "name")));
     const bool fits = source == wanted.end()
                           ? id < wanted.rbegin()->first
@@ -339,7 +348,11 @@ absl::StatusOr<Json> AddMissingKeyspaces(ClusterLink* cluster, const Json& keysp
       continue;
     }
     present.push_back(keyspace);
-    if (found == used.end() || MemberOf(found->second, "name") != name) missing.push_back(keyspace);
+    if (found == used.end() || MemberOf(found->second, "name") != name) {
+      missing.push_back(keyspace);
+    } else {
+      WarnOfOtherState(found->second, keyspace, progress);
+    }
   }
   RETURN_IF_ERROR(KeepClosed(cluster->rest(), &missing, progress));
   RETURN_IF_ERROR(RestoreKeyspaces(cluster, missing, progress));

@@ -46,8 +46,8 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& ke
 absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
 // Whether the cluster has data of keyspaces that its PD does not list.
 absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster);
-// For a cluster that serves: only creates the missing ones.  Returns all but those that it has
-// purged since.
+// For a cluster that serves: only creates the missing ones, and warns of those in another state.
+// Returns all but those that it has purged since.
 absl::StatusOr<nlohmann::json> AddMissingKeyspaces(ClusterLink* cluster,
                                                    const nlohmann::json& keyspaces,
                                                    Progress* progress);

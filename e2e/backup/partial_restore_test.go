@@ -131,7 +131,7 @@ func TestRestoreKeyspaceAndSettings(t *testing.T) {
 	source.backUp(url, "--name=later")
 	target.ctl("restore", url, "--settings-only")
 	require.NotContains(t, target.ctl("gc"), "copy")
-	target.ctl("restore", url, "--settings-only", "--name=later")
+	contains(t, target.ctl("restore", url, "--settings-only", "--name=later"), "shop is DISABLED in the backup, but stays ENABLED")
 	target.ctl("txn", "get", "--keyspace=shop", "order")
 	must(t, target.Admin("GET", labelRule, "", nil))
 
