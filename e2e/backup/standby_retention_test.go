@@ -220,7 +220,7 @@ func TestAnOvertakenFirstLoadLeavesTheStandbyAndItsPin(t *testing.T) {
 	must(t, manifest.Close())
 
 	follower := standby.launch(standby.command("standby", "follow", url))
-	standby.awaitWhile(follower, "the load", func() bool { return strings.Contains(follower.out.String(), "following the log") })
+	standby.awaitStandby(follower, primary.awaitLog(primary.followInto(url)))
 	must(t, stale.Process.Signal(unix.SIGCONT))
 	contains(t, stale.output(), "another run has taken over")
 	pins, _ := filepath.Glob(url + "/*/.standbys/*")
