@@ -87,7 +87,7 @@ class RestoreRun {
     RETURN_IF_ERROR(CheckAccess());
     if (options_.clear) {
       RETURN_IF_ERROR(PrepareReload());
-    } else if (!options_.selection && !claim_.state().unfinished()) {
+    } else if (!options_.selection && !(options_.standby && claim_.state().unfinished())) {
       RETURN_IF_ERROR(CheckKeyspacesFit(&cluster_, settings_.keyspaces));
     }
     RETURN_IF_ERROR(options_.selection

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"e2e/process/cluster"
 )
@@ -158,4 +159,69 @@ func TestKeyspacesWithAnotherKindOfGCAreRefusedBeforehand(t *testing.T) {
 	primary.awaitLog(primary.followInto(url))
 	standby.refuses("gc_management_type", "standby", "follow", url, "--reload")
 	contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+}
+
+func TestAResumedRestoreRefusesClashingKeyspaces(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source := withKeyspaces(t, url, "shop")
+	source.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	source.backUp(url)
+	// The kill must come after the claim, and may come too late: once the keyspace exists.
+	for {
+		target := withKeyspaces(t, url)
+		claim := target.etcd().Watch(target.ctx, "/global/config/tikv-backup/restore", clientv3.WithCreatedNotify())
+		<-claim
+		run := target.launch(target.command("restore", url))
+		select {
+		case <-claim:
+		case <-run.ended:
+			t.Fatal(run.output())
+		}
+		run.kill()
+		if strings.Contains(target.ctl("keyspace", "list"), "shop") {
+			continue
+		}
+		target.ctl("keyspace", "create", "shop", "--shared-gc")
+		require.NotContains(t, target.refuses("use a new cluster", "restore", url), "resumes")
+		return
+	}
+}
+
+// The primary would give the same id to its next keyspace.
+func TestAStandbyCreatesNoKeyspacesOfItsOwn(t *testing.T) {
+	t.Parallel()
+	for name, open := range map[string]func(standby *site, url string){
+		"promoted": func(standby *site, url string) { standby.ctl("standby", "promote", url, handshake) },
+		"aborted":  func(standby *site, _ string) { standby.ctl("restore", "--abort", "--keep-data") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := t.TempDir()
+			primary := withKeyspaces(t, url)
+			standby := start(t, kvrpcpb.APIVersion_V2,
+				cluster.Options{StoreConfig: allow(url) + quickFeed, PDConfig: "keyspace.pre-alloc = []"})
+			writer := primary.followInto(url)
+			follower := standby.launch(standby.command("standby", "follow", url))
+			standby.awaitStandby(follower, primary.awaitLog(writer))
+			standby.refuses("create the keyspace on its primary", "keyspace", "create", "own")
+			follower.kill()
+
+			pd := standby.PDs[0]
+			pd.Kill()
+			must(t, pd.EditConfig("pre-alloc = []", "pre-alloc = ['listed']"))
+			must(t, pd.Start())
+			standby.await("PD", func() bool { return standby.command("keyspace", "list").Run() == nil })
+			require.NotContains(t, standby.ctl("keyspace", "list"), "listed")
+
+			primary.ctl("keyspace", "create", "shop")
+			primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+			follower = standby.launch(standby.command("standby", "follow", url))
+			standby.awaitStandby(follower, primary.awaitLog(writer))
+			follower.kill()
+			open(standby, url)
+			contains(t, standby.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+			standby.ctl("keyspace", "create", "own")
+		})
+	}
 }

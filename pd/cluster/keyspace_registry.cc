@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/env/executor.h"
 #include "pd/core/gc_config.h"
+#include "pd/meta/standby_position.h"
 #include "protocol/pd_recovery.h"
 
 namespace tikv::pd {
@@ -22,7 +23,8 @@ void KeyspaceRegistry::NoteApiV2() {
 
 void KeyspaceRegistry::Create(const std::string& name, const KeyspaceTable::ConfigChanges& config,
                               std::optional<uint64_t> id, Done done) {
-  const auto create = [&](const LockedState&, MetaOps* ops) {
+  const auto create = [&](const LockedState&, MetaOps* ops) -> absl::StatusOr<Keyspace> {
+    if (!id) RETURN_IF_ERROR(CheckMayChooseIds());
     const absl::StatusOr<Keyspace> renamed = keyspaces_.ByName(name);
     absl::StatusOr<Keyspace> created = keyspaces_.Create(name, config, leader_->NowMs() / 1000, id);
     if (created.ok() && renamed.ok()) ops->push_back(KeyspaceOp(*keyspaces_.ById(renamed->id())));
@@ -153,7 +155,9 @@ void KeyspaceRegistry::CreatePreallocated(const LockedState& state) {
     leader_->Write(state, {markers_->Remove(state, protocol::kKeyspacesLostMarker)});
   }
   for (const std::string& name : missing) {
-    const absl::StatusOr<Keyspace> created = keyspaces_.Create(name, {}, leader_->NowMs() / 1000);
+    const absl::Status allowed = CheckMayChooseIds();
+    const absl::StatusOr<Keyspace> created =
+        allowed.ok() ? keyspaces_.Create(name, {}, leader_->NowMs() / 1000) : allowed;
     if (created.ok()) {
       leader_->Write(state, {KeyspaceOp(*created)});
     } else if (!absl::IsAlreadyExists(created.status())) {
@@ -181,6 +185,13 @@ void KeyspaceRegistry::Change(
         return changed;
       },
       std::move(done));
+}
+
+// The primary will give the same id to its next keyspace, which the standby could then not follow.
+absl::Status KeyspaceRegistry::CheckMayChooseIds() const {
+  ASSIGN_OR_RETURN(const auto position, meta::ReadStandbyPosition(leader_->host().meta));
+  if (!position) return absl::OkStatus();
+  return FailedPrecondition("this cluster is a standby: create the keyspace on its primary");
 }
 
 std::vector<std::string> KeyspaceRegistry::MissingPreallocated() const {

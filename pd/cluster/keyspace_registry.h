@@ -30,6 +30,7 @@ class KeyspaceRegistry {
 
   // A store uses API V2.
   void NoteApiV2();
+  // A standby refuses unless it is given the `id`.
   void Create(const std::string& name, const KeyspaceTable::ConfigChanges& config,
               std::optional<uint64_t> id, Done done);
   void Configure(uint32_t id, const KeyspaceTable::ConfigChanges& changes, Done done);
@@ -55,7 +56,8 @@ class KeyspaceRegistry {
   void SetBootstrapTime(const LockedState&, int64_t seconds) {
     keyspaces_.SetBootstrapTime(seconds);
   }
-  // Creates those of keyspace.pre-alloc.  REQUIRES: the cluster is bootstrapped.
+  // Creates those of keyspace.pre-alloc, except on a standby.  REQUIRES: the cluster is
+  // bootstrapped.
   void CreatePreallocated(const LockedState& state);
   // Keeps those of a store's closed keyspaces closed that PD has forgotten.
   void KeepClosed(const LockedState& state, std::span<const uint32_t> ids);
@@ -64,6 +66,7 @@ class KeyspaceRegistry {
   void Change(absl::FunctionRef<absl::StatusOr<Keyspace>(const LockedState&, MetaOps*)> change,
               Done done);
   std::vector<uint32_t> BeginDuePurges(const LockedState& state, bool standby, MetaOps* ops);
+  absl::Status CheckMayChooseIds() const;
   std::vector<std::string> MissingPreallocated() const;
   bool HasOwnRegions(uint32_t id) const;
   meta::Op KeyspaceOp(const Keyspace& keyspace) const;
