@@ -262,8 +262,8 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const Json& keyspaces, R
     if (source == wanted.end() && facts.after_recovery)
       return FailedPrecondition(
           "nothing was deleted: the primary no longer lists keyspace {}, and may have lost it in a "
-          "recovery. If so, run `restore --settings-only` there, with a --time before PD failed; "
-          "if it was deleted, make the standby from a new cluster",
+          "recovery. If so, run `restore --settings-only` there, with the last --time that the "
+          "backups cover before PD failed; if it was deleted, make the standby from a new cluster",
           Printable(TextAt(own, "name")));
     const bool fits = source == wanted.end()
                           ? id < wanted.rbegin()->first
