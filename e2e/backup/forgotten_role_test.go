@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -149,4 +150,17 @@ func TestAWriterReportsAPDFromBeforeThePromotion(t *testing.T) {
 	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(writer))
 	writer.kill()
 	second.isReplacedBy(first, url)
+}
+
+func TestARebuiltPDReportsTheFenceThatItHasForgotten(t *testing.T) {
+	t.Parallel()
+	const warning = "its PD has forgotten"
+	_, old, _, writer := failedOver(t)
+	writer.kill()
+	require.NotContains(t, old.ctl("cluster"), warning)
+	old.loseAndRebuildPD()
+	old.await("the warning", func() bool { return strings.Contains(old.ctl("cluster"), warning) })
+	old.ctl("restore", "--abort", "--keep-data")
+	old.ctl("txn", "put", "a", "2")
+	old.await("the warning's end", func() bool { return !strings.Contains(old.ctl("cluster"), warning) })
 }

@@ -234,6 +234,17 @@ std::string MigrationText(const MigrationResult& result, bool finished, const st
   return text + "Run this again to catch up. To switch over, stop the writers and add --finish.\n";
 }
 
+// The regions keep a read-only fence when PD loses its record of the switchover or failover.
+bool HasForgottenFence(ClusterLink* cluster) {
+  const auto first =
+      cluster->CallPd<pdpb::GetRegionResponse>("GetRegion", pdpb::GetRegionRequest());
+  if (!first.ok() || protocol::FenceOf(first->region()) != protocol::FenceKind::kReadOnly)
+    return false;
+  // Read after the fence, since a switchover may just have begun.
+  const absl::StatusOr<DemotionState> demotion = Demotion::Read(cluster);
+  return demotion.ok() && demotion->phase == DemotionPhase::kNone;
+}
+
 }  // namespace
 
 void WarnIfIncomplete(const Common& common) {
@@ -247,9 +258,14 @@ void WarnIfIncomplete(const Common& common) {
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;
-    if (scope == Scope::kWhole && demotion->phase == DemotionPhase::kDeposed &&
-        !claim->state().fenced())
+    const bool is_unclaimed = scope == Scope::kWhole && !claim->state().fenced();
+    if (is_unclaimed && demotion->phase == DemotionPhase::kDeposed)
       fmt::print(stderr, "warning: this cluster is read-only, because a standby has replaced it\n");
+    if (is_unclaimed && demotion->phase == DemotionPhase::kNone && HasForgottenFence(&cluster))
+      fmt::print(stderr,
+                 "warning: this cluster is read-only for a switchover or failover that its PD has "
+                 "forgotten. Only if `standby switchover --cancel` succeeds on the standby, open "
+                 "this cluster with `restore --abort --keep-data`\n");
     if (const RestoreState& state = claim->state(); state.follows())
       fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
                  TimeText(claim->standby().position));
