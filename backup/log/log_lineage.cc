@@ -33,10 +33,15 @@ absl::Status LogLineage::Load() {
 absl::Status LogLineage::Save() {
   record_.writer = writer_;
   std::string text = JsonText(record_);
-  ASSIGN_OR_RETURN(
-      const bool swapped,
-      cluster_.items().Swap(protocol::kLogWriterItem, stored_, text,
-                            {{protocol::kLogPositionItem, std::to_string(position_)}}));
+  std::map<std::string_view, std::string> also = {
+      {protocol::kLogPositionItem, std::to_string(position_)}};
+  // What PD has about the backups is then from another folder, or from an earlier tenure.
+  if (LogWriterRecord earlier; !DecodeJson(stored_, &earlier) ||
+                               earlier.location != record_.location ||
+                               earlier.generation != record_.generation)
+    also[protocol::kLogCoverageItem] = "";
+  ASSIGN_OR_RETURN(const bool swapped,
+                   cluster_.items().Swap(protocol::kLogWriterItem, stored_, text, also));
   if (!swapped) return Unavailable("PD's record of the log has changed");
   stored_ = std::move(text);
   has_saved_ = true;

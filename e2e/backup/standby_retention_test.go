@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sys/unix"
 )
 
@@ -226,4 +227,31 @@ func TestAnOvertakenFirstLoadLeavesTheStandbyAndItsPin(t *testing.T) {
 	pins, _ := filepath.Glob(url + "/*/.standbys/*")
 	require.Len(t, pins, 1)
 	contains(t, standby.pairs(), "a 1")
+}
+
+func TestTheStatusKeepsNoBackupTimesFromAnEarlierTenure(t *testing.T) {
+	t.Parallel()
+	const items = "/global/config/tikv-backup/"
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	first.await("the status", func() bool { return strings.Contains(first.ctl("backup", "status"), "the backups have them") })
+	for range 2 {
+		p.switchOver()
+		p.catchUp()
+	}
+	// The status exists from the revision that creates the position.
+	etcd := first.etcd()
+	position, err := etcd.Get(first.ctx, items+"log-position")
+	must(t, err)
+	coverage, err := etcd.Get(first.ctx, items+"log-coverage", clientv3.WithRev(position.Kvs[0].CreateRevision))
+	must(t, err)
+	require.Empty(t, coverage.Kvs)
+
+	first.await("the status", func() bool { return strings.Contains(first.ctl("backup", "status"), "the backups have them") })
+	p.writers[first].kill()
+	_, err = etcd.Delete(first.ctx, items+"log-coverage")
+	must(t, err)
+	contains(t, first.ctl("backup", "status"), "raw keys: no backup is known to have them")
 }

@@ -77,19 +77,20 @@ absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCo
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
   if (common.json()) return Indented(log);
+  const nlohmann::json& coverage = MemberOf(log, "backed_up");  // Null until a writer has looked.
   const auto backed_up = [&](const char* kind) {
-    const std::string time = TextAt(MemberOf(log, "backed_up"), kind);
+    const std::string time = TextAt(coverage, kind);
     return time.empty() ? "no backup is known to have them" : "the backups have them as of " + time;
   };
   return fmt::format(
       "The log has {}.\nIt has PD's settings up to the same time.\n{}.\nThe log has no etcd "
       "keys: {}.\n{}",
       PositionText(log),
-      MemberOf(log, "lacks_raw_keys") == true || MemberOf(log, "backed_up").contains("raw_keys")
+      MemberOf(log, "lacks_raw_keys") == true || coverage.is_null() || coverage.contains("raw_keys")
           ? "The log has no raw keys: " + backed_up("raw_keys")
           : "Raw keys, if there are any, are in neither the log nor a backup",
       backed_up("etcd_keys"),
-      MemberOf(MemberOf(log, "backed_up"), "broken") == true
+      MemberOf(coverage, "broken") == true
           ? "The log may not restore: the backups before it are missing or damaged. `backup "
             "follow` repairs that with a full backup.\n"
           : "");
@@ -129,7 +130,8 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
     RETURN_IF_ERROR(CancelPromotion(cluster.get(), &*work.repository, options, &work.progress));
     return common.json() ? Indented({{"promoting", false}})
                          : "The cluster stays a standby. If the primary has paused its writes, its "
-                           "`backup follow` resumes them.\n";
+                           "`backup follow` resumes them. If they stay paused, `tikv-ctl cluster` "
+                           "on the primary says why.\n";
   }
   ASSIGN_OR_RETURN(const RestoreState state,
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));
