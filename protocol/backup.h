@@ -70,6 +70,10 @@ inline constexpr std::string_view kLogWriterItem = "log-writer";
 inline constexpr char kLogGcHolder[] = "backup-log";
 // With the id of a location: the hold between two increments there.
 inline constexpr char kChainGcHolderPrefix[] = "backup-chain-";
+// How far a primary has come in giving up its place: a JSON object with the number "phase".
+inline constexpr std::string_view kDemotionItem = "demotion";
+// Whether writes are paused for a switchover in that phase.
+constexpr bool IsHandingOver(int phase) { return phase >= 1 && phase <= 3; }
 // While the cluster is a standby: the timestamp, in decimal, up to which it has all commits; 0
 // until the first backup is loaded.  PD's timestamps follow it in place of the clock, and stay
 // kStandbyReserveMs behind so that they do not overtake it while it stands still.

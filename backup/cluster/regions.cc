@@ -73,27 +73,45 @@ absl::Status SplitAtEnds(ClusterLink* cluster, const metapb::Region& region,
   return Unavailable("region {} is not split at the ends of the range", region.id());
 }
 
-}  // namespace
-
-absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
-                                                          const KeyRange& range) {
+// In ascending order, as PD knows them.
+absl::Status ScanRegions(ClusterLink* cluster, const KeyRange& range,
+                         absl::FunctionRef<void(const metapb::Region&)> visit) {
   pdpb::ScanRegionsRequest request;
   request.set_start_key(range.start);
   request.set_end_key(range.end);
   request.set_limit(1024);
-  std::vector<std::string> keys;
   for (;;) {
     ASSIGN_OR_RETURN(const auto page,
                      cluster->CallPd<pdpb::ScanRegionsResponse>("ScanRegions", request));
-    const size_t before = keys.size();
-    for (const pdpb::Region& found : page.regions()) {
-      for (const std::string& key : {found.region().start_key(), found.region().end_key()}) {
-        if (key > request.start_key() && RangeSet::Before(key, range.end))
-          request.set_start_key(keys.emplace_back(key));
-      }
-    }
-    if (keys.size() == before) return keys;
+    if (page.regions().empty()) return absl::OkStatus();
+    for (const pdpb::Region& found : page.regions()) visit(found.region());
+    const std::string& end = page.regions().rbegin()->region().end_key();
+    if (end <= request.start_key() || !RangeSet::Before(end, range.end)) return absl::OkStatus();
+    request.set_start_key(end);
   }
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
+                                                          const KeyRange& range) {
+  std::vector<std::string> keys;
+  RETURN_IF_ERROR(ScanRegions(cluster, range, [&](const metapb::Region& region) {
+    for (const std::string& key : {region.start_key(), region.end_key()}) {
+      if (key > (keys.empty() ? range.start : keys.back()) && RangeSet::Before(key, range.end))
+        keys.push_back(key);
+    }
+  }));
+  return keys;
+}
+
+absl::StatusOr<std::set<protocol::FenceKind>> FencesIn(ClusterLink* cluster,
+                                                       const KeyRange& range) {
+  std::set<protocol::FenceKind> kinds;
+  RETURN_IF_ERROR(ScanRegions(cluster, range, [&](const metapb::Region& region) {
+    kinds.insert(protocol::FenceOf(region));
+  }));
+  return kinds;
 }
 
 absl::Status VisitRegions(ClusterLink* cluster, KeyRange range, RegionVisitor visit) {

@@ -4,6 +4,8 @@
 
 #include <absl/functional/function_ref.h>
 
+#include <set>
+
 #include "backup/cluster/cluster_link.h"
 
 namespace tikv::client {
@@ -11,6 +13,8 @@ namespace tikv::client {
 // Those strictly within the range, ascending.
 absl::StatusOr<std::vector<std::string>> RegionBoundaries(ClusterLink* cluster,
                                                           const KeyRange& range);
+// The kinds that the range's regions have, as PD knows them.
+absl::StatusOr<std::set<protocol::FenceKind>> FencesIn(ClusterLink* cluster, const KeyRange& range);
 
 // Gets a region and its share of the range.  After Unavailable, the region is looked up again.
 using RegionVisitor = absl::FunctionRef<absl::Status(const RegionLeader&, const KeyRange&)>;

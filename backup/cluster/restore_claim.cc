@@ -88,6 +88,8 @@ absl::Status RestoreClaim::Acquire(const RestoreState& job,
     }
     state_ = job;
     if (!partial()) also[protocol::kHistoryItem] = job.history;
+    // The log of a former primary ends with its data.
+    if (replaces) also[protocol::kLogWriterItem] = also[protocol::kLogPositionItem] = "";
   }
   if (state_.sealed()) return absl::OkStatus();
   if (also.empty()) RETURN_IF_ERROR(CheckHistory());

@@ -10,7 +10,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DemotionState, phase, location, epoch, genera
 
 namespace {
 
-constexpr char kDemotionItem[] = "demotion";
+using protocol::kDemotionItem;
 
 absl::Status HandoverEnded() { return Unavailable("the handover has been ended meanwhile"); }
 

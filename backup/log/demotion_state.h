@@ -10,9 +10,11 @@
 #include <cstdint>
 #include <string>
 
+#include "protocol/backup.h"
+
 namespace tikv::client {
 
-// They are stored by number.
+// They are stored by number, which PD reads too.
 enum class DemotionPhase {
   kNone,
   kFencing,     // Writes are being stopped.  The standby cannot commit yet.
@@ -24,10 +26,8 @@ enum class DemotionPhase {
 
 // What the primary's PD keeps.  A plain value.
 struct DemotionState {
-  bool under_way() const {
-    return phase == DemotionPhase::kFencing || phase == DemotionPhase::kOffered ||
-           phase == DemotionPhase::kReopening;
-  }
+  // In kFencing, kOffered and kReopening.
+  bool under_way() const { return protocol::IsHandingOver(static_cast<int>(phase)); }
   bool MayMoveTo(DemotionPhase next) const;
 
   DemotionPhase phase = DemotionPhase::kNone;

@@ -225,13 +225,19 @@ absl::Status RestoreKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progr
     progress->Note(fmt::format("the source has purged keyspace {}, so it is deleted here too", id));
     RETURN_IF_ERROR(RepeatPurge(cluster->rest(), id));
   }
-  bool closes = false;
+  if (keyspaces.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
+  const auto is_closed = [](const Json& keyspace) {
+    return !keyspace.is_null() && MemberOf(keyspace, "state") != "ENABLED";
+  };
+  bool concerns_stores = false;
   for (const Json& keyspace : keyspaces) {
-    closes |= MemberOf(keyspace, "state") != "ENABLED";
+    const auto own = used.find(NumberAt(keyspace, "id"));
+    concerns_stores |= is_closed(keyspace) || (own != used.end() && is_closed(own->second));
     if (!IsBeingPurged(keyspace))
       RETURN_IF_ERROR(RestoreKeyspace(cluster->rest(), WithoutDeletion(keyspace)));
   }
-  return closes ? AwaitStores(cluster, progress) : absl::OkStatus();
+  return concerns_stores ? AwaitStores(cluster, progress) : absl::OkStatus();
 }
 
 absl::Status FollowKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progress* progress) {
@@ -247,7 +253,11 @@ absl::Status FollowKeyspaces(ClusterLink* cluster, const Json& keyspaces, Progre
   }
   followed.insert(listed.begin(), listed.end());
   RETURN_IF_ERROR(cluster->items().Write(kFollowedKeyspacesItem, JsonText(followed)));
-  RETURN_IF_ERROR(RestoreKeyspaces(cluster, wanted, progress));
+  if (absl::Status restored = RestoreKeyspaces(cluster, wanted, progress); !restored.ok()) {
+    if (absl::IsUnavailable(restored) || absl::IsAborted(restored)) return restored;
+    const absl::Status clash = CheckKeyspacesFit(cluster, wanted);  // It says what to do.
+    return absl::IsFailedPrecondition(clash) ? clash : restored;
+  }
   return cluster->items().Write(kFollowedKeyspacesItem, JsonText(listed));
 }
 
@@ -300,7 +310,7 @@ absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
     std::string_view clash;
     if (own == used.end()) {
       if (taken_names.contains(name)) clash = "has used that name otherwise";
-    } else if (TextAt(own->second, "name") != name) {
+    } else if (TextAt(own->second, "name") != name || IsBeingPurged(own->second)) {
       clash = "has used that id otherwise";
     } else if (HasOwnGc(own->second) != HasOwnGc(keyspace)) {
       clash = "has created it with another gc_management_type";
@@ -312,6 +322,18 @@ absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
         Printable(name), id, clash);
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckLaterIdsUnused(ClusterLink* cluster, const Json& keyspaces) {
+  const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
+  if (wanted.empty() || cluster->api() != kvrpcpb::V2) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
+  const auto later = used.upper_bound(wanted.rbegin()->first);
+  if (later == used.end()) return absl::OkStatus();
+  return FailedPrecondition(
+      "this cluster has used keyspace id {}, which the primary may give to a new keyspace: use a "
+      "new cluster, and create no keyspaces there, not even by keyspace.pre-alloc",
+      later->first);
 }
 
 absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster) {

@@ -60,6 +60,19 @@ class Promoter {
     return decided ? TooLateToCancel() : absl::OkStatus();
   }
 
+  // The switchover that a user means to cancel may be another standby's.
+  absl::StatusOr<uint64_t> SettledPrimary() {
+    RETURN_IF_ERROR(run_.CheckReadable());
+    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
+    ASSIGN_OR_RETURN(
+        const std::optional<Promotion> offer,
+        Handshake(&repository_, state().source, succession.promotions.size()).StandingOffer());
+    if (offer)
+      return FailedPrecondition("the switchover to cluster {} is unfinished; run this there",
+                                offer->successor);
+    return succession.Primary(state().source);
+  }
+
  private:
   RestoreState& state() { return run_.state(); }
   StandbyState& standby() { return run_.standby(); }
@@ -469,10 +482,16 @@ absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* re
   return Promoter(cluster, repository, std::move(claim), &options, progress).Run();
 }
 
-absl::Status CancelPromotion(ClusterLink* cluster, Repository* repository,
-                             const StandbyOptions& options, Progress* progress) {
+absl::StatusOr<uint64_t> CancelPromotion(ClusterLink* cluster, Repository* repository,
+                                         const StandbyOptions& options, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
-  return Promoter(cluster, repository, std::move(claim), &options, progress).Cancel();
+  Promoter promoter(cluster, repository, std::move(claim), &options, progress);
+  RETURN_IF_ERROR(promoter.Cancel());
+  const absl::StatusOr<uint64_t> primary = promoter.SettledPrimary();
+  if (!primary.ok())
+    progress->Warn(
+        fmt::format("cannot tell which cluster is the primary: {}", Message(primary.status())));
+  return primary.value_or(0);
 }
 
 }  // namespace tikv::client

@@ -37,9 +37,10 @@ absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* re
                                             const StandbyOptions& options, Progress* progress);
 
 // Gives the standby back to FollowLog after a promotion that was interrupted, or is under way.
-// FailedPrecondition if that is already decided.
-absl::Status CancelPromotion(ClusterLink* cluster, Repository* repository,
-                             const StandbyOptions& options, Progress* progress);
+// FailedPrecondition if that is already decided.  Returns the id of the cluster that the bucket
+// has as the primary, or 0 and a warning if that is uncertain.
+absl::StatusOr<uint64_t> CancelPromotion(ClusterLink* cluster, Repository* repository,
+                                         const StandbyOptions& options, Progress* progress);
 
 // Writes the log whenever the cluster is the primary, and follows it whenever the cluster has
 // handed over.  Returns only with an error.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +16,7 @@ func failedOver(t *testing.T) (url string, old, promoted *site, writer *daemon) 
 	url = t.TempDir()
 	old, promoted = single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
 	old.ctl("txn", "put", "a", "1")
+	old.storeCalls().splitRaw(boundary([]byte("m")))
 	p := newPair(url, old, promoted)
 	p.writers[old].kill()
 	promoted.ctl("standby", "promote", url, "--accept-loss")
@@ -160,7 +162,86 @@ func TestARebuiltPDReportsTheFenceThatItHasForgotten(t *testing.T) {
 	require.NotContains(t, old.ctl("cluster"), warning)
 	old.loseAndRebuildPD()
 	old.await("the warning", func() bool { return strings.Contains(old.ctl("cluster"), warning) })
+	contains(t, old.refuses(warning, "backup", "status"), "The primary is cluster "+old.clusterID())
+
+	// As if PD had been lost before all regions had the fence.
+	calls := old.storeCalls()
+	require.Nil(t, calls.lift("a", 1<<63|calls.timestamp()))
+	old.await("a write", func() bool { return old.command("txn", "put", "a", "2").Run() == nil })
+	old.refuses("read-only", "txn", "put", "z", "2")
+	contains(t, old.ctl("cluster"), warning)
+
+	old.ctl("restore", "--abort", "--keep-data")
+	old.ctl("txn", "put", "z", "2")
+	old.await("the warning's end", func() bool { return !strings.Contains(old.ctl("cluster"), warning) })
+}
+
+func TestARebuiltPDReportsOtherFencesThatItHasForgotten(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source := single(t, allow(url)+quickFeed+tinyBackups)
+	source.fill(source.txn(), 1000)
+	source.awaitLog(source.followInto(url))
+	standby, target := single(t, allow(url)), single(t, allow(url))
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, source.positions().Log.Timestamp)
+	follower.kill()
+	must(t, target.stallRestore(url).Process.Kill())
+	for s, warning := range map[*site]string{standby: "make a new standby", target: "closed for a restore"} {
+		require.NotContains(t, s.ctl("cluster"), warning)
+		s.loseAndRebuildPD()
+		s.await("the warning", func() bool { return strings.Contains(s.ctl("cluster"), warning) })
+	}
+	target.ctl("restore", "--abort", "--keep-data")
+	target.ctl("txn", "put", "a", "1")
+}
+
+// stallAtOffer begins a switchover, and suspends its command until resume, which awaits its success.
+func (p *pair) stallAtOffer() (resume func()) {
+	t := p.primary.t
+	p.writers[p.primary].kill()
+	run := p.standby.launch(p.standby.command("standby", "switchover", p.url, handshake))
+	p.standby.awaitWhile(run, "the request", func() bool {
+		files, _ := filepath.Glob(p.url + "/*/.handshake/*/request")
+		return len(files) > 0
+	})
+	must(t, run.Process.Signal(syscall.SIGSTOP))
+	p.writers[p.primary] = p.primary.followInto(p.url)
+	p.awaitStep(p.writers[p.primary], "offer")
+	return func() {
+		must(t, run.Process.Signal(syscall.SIGCONT))
+		contains(t, run.output(), "The cluster takes writes")
+		p.primary, p.standby = p.standby, p.primary
+	}
+}
+
+// The user opens a primary whose PD has forgotten a switchover if --cancel names it.
+func TestCancellingOnAnotherStandbyDoesNotNameTheOldPrimary(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second, other := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed), single(t, allow(url))
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	other.awaitStandby(other.launch(other.command("standby", "follow", url)), first.awaitLog(p.writers[first]))
+	cancel := func(url string) string { return other.ctl("standby", "switchover", url, "--cancel") }
+
+	resume := p.stallAtOffer()
+	undecided := cancel(url)
+	contains(t, undecided, "the switchover to cluster "+second.clusterID()+" is unfinished")
+	require.NotContains(t, undecided, "The primary is")
+	resume()
+	contains(t, cancel(url), "The primary is cluster "+second.clusterID())
+	require.NotContains(t, cancel(t.TempDir()), "The primary is")
+}
+
+func TestAReloadedPrimaryKeepsNothingOfItsFormerRole(t *testing.T) {
+	t.Parallel()
+	url, old, promoted, writer := failedOver(t)
+	follower := old.launch(old.command("standby", "follow", url, "--reload"))
+	old.awaitStandby(follower, promoted.awaitLog(writer))
+	old.refuses("has no continuous backup", "backup", "status")
+	follower.kill()
 	old.ctl("restore", "--abort", "--keep-data")
 	old.ctl("txn", "put", "a", "2")
-	old.await("the warning's end", func() bool { return !strings.Contains(old.ctl("cluster"), warning) })
+	require.NotContains(t, old.ctl("cluster"), "a standby has replaced it")
 }

@@ -225,3 +225,72 @@ func TestAStandbyCreatesNoKeyspacesOfItsOwn(t *testing.T) {
 		})
 	}
 }
+
+// PD cannot refuse this route, since the follower of 0.2.0 uses it too.
+func TestAStandbyExplainsAKeyspaceThatTookThePrimarysID(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := withKeyspaces(t, url), withKeyspaces(t, url)
+	writer := primary.followInto(url)
+	follower := standby.launch(standby.command("standby", "follow", url))
+	standby.awaitStandby(follower, primary.awaitLog(writer))
+	follower.kill()
+	standby.postKeyspace("keyspaces/id", `{"id": 1, "name": "own"}`)
+	primary.ctl("keyspace", "create", "shop")
+	primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	primary.awaitLog(writer)
+	standby.refuses("has used that id otherwise: use a new cluster", "standby", "follow", url)
+	standby.refuses("does not exist", "txn", "get", "--keyspace=own", "k")
+}
+
+func TestANewStandbyMustNotHaveUsedLaterKeyspaceIDs(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	primary, standby := withKeyspaces(t, url, "shop"), withKeyspaces(t, url, "shop", "reports")
+	primary.awaitLog(primary.followInto(url))
+	standby.refuses("has used keyspace id 2", "standby", "follow", url)
+	standby.ctl("txn", "put", "--keyspace=reports", "k", "v")
+}
+
+func TestAPrimaryCreatesNoKeyspacesWhileItHandsOver(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	p := newPair(url, withKeyspaces(t, url), withKeyspaces(t, url))
+	resume := p.stallAtOffer()
+	p.primary.refuses("a switchover is under way", "keyspace", "create", "late")
+	resume()
+	p.primary.ctl("keyspace", "create", "shop")
+	p.primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	p.catchUp()
+	p.switchOver()
+	contains(t, p.primary.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+}
+
+func TestAResumedRestoreAndADeletedKeyspace(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	options := cluster.Options{StoreConfig: allow(url) + tinyBackups}
+	source := start(t, kvrpcpb.APIVersion_V2, options)
+	source.ctl("keyspace", "create", "shop")
+	source.ctl("txn", "put", "--keyspace=shop", "k", "v")
+	source.fill(source.txn(), 1000)
+	source.backUp(url)
+	interrupted := func() *site {
+		target := start(t, kvrpcpb.APIVersion_V2, options)
+		must(t, target.stallRestore(url).Process.Kill())
+		return target
+	}
+
+	target := interrupted()
+	target.ctl("keyspace", "delete", "shop", "--yes")
+	target.ctl("restore", url)
+	contains(t, target.ctl("txn", "get", "--keyspace=shop", "k"), "v")
+
+	target = interrupted()
+	must(t, target.Admin("DELETE", "/pd/api/v2/keyspaces/shop?grace_seconds=0", "", nil))
+	target.await("the purge", func() bool {
+		var shop struct{ Deletion struct{ Purging bool } }
+		return target.Admin("GET", "/pd/api/v2/keyspaces/shop", "", &shop) == nil && shop.Deletion.Purging
+	})
+	require.NotContains(t, target.refuses("use a new cluster", "restore", url), "resumes")
+}

@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/env/executor.h"
 #include "pd/core/gc_config.h"
+#include "pd/core/json.h"
 #include "pd/meta/standby_position.h"
 #include "protocol/pd_recovery.h"
 
@@ -189,7 +190,15 @@ void KeyspaceRegistry::Change(
 
 // The primary will give the same id to its next keyspace, which the standby could then not follow.
 absl::Status KeyspaceRegistry::CheckMayChooseIds() const {
-  ASSIGN_OR_RETURN(const auto position, meta::ReadStandbyPosition(leader_->host().meta));
+  meta::MetaStore* const store = leader_->host().meta;
+  // First, since one transaction ends the demotion and sets the position.
+  const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kDemotionItem);
+  ASSIGN_OR_RETURN(const meta::RangeResult found,
+                   store->RangeLocal(meta::KeySelector::Single(key)));
+  const auto demotion = ParseJson(found.kvs.empty() ? "{}" : found.kvs[0].value);
+  if (demotion.ok() && protocol::IsHandingOver(JsonMember(*demotion, "phase", 0)))
+    return FailedPrecondition("a switchover is under way: create the keyspace once it has ended");
+  ASSIGN_OR_RETURN(const auto position, meta::ReadStandbyPosition(store));
   if (!position) return absl::OkStatus();
   return FailedPrecondition("this cluster is a standby: create the keyspace on its primary");
 }

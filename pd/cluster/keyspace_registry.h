@@ -30,7 +30,7 @@ class KeyspaceRegistry {
 
   // A store uses API V2.
   void NoteApiV2();
-  // A standby refuses unless it is given the `id`.
+  // A standby, and a primary that is handing over, refuse unless they are given the `id`.
   void Create(const std::string& name, const KeyspaceTable::ConfigChanges& config,
               std::optional<uint64_t> id, Done done);
   void Configure(uint32_t id, const KeyspaceTable::ConfigChanges& changes, Done done);

@@ -164,7 +164,8 @@ TEST_F(PurgerTest, AStandbyOnlyGivesUpTheName) {
   EXPECT_FALSE(Create("a", 7).ok());
   SyncFor(15);
   EXPECT_THAT(store_->deleted, testing::IsEmpty());
-  EXPECT_FALSE(Create("a").ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(Table().Create("a", {}, INT32_MAX).status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Create("b").status()));
   ASSERT_TRUE(Create("a", 7).ok());
   Reelect();
   EXPECT_EQ(Table().ById(1)->name(), "a.1");

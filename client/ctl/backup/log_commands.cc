@@ -127,11 +127,19 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
   RETURN_IF_ERROR(work.Open(command));
   ASSIGN_OR_RETURN(const auto cluster, ConnectTo(common, command));
   if (command.cancel) {
-    RETURN_IF_ERROR(CancelPromotion(cluster.get(), &*work.repository, options, &work.progress));
-    return common.json() ? Indented({{"promoting", false}})
-                         : "The cluster stays a standby. If the primary has paused its writes, its "
-                           "`backup follow` resumes them. If they stay paused, `tikv-ctl cluster` "
-                           "on the primary says why.\n";
+    ASSIGN_OR_RETURN(const uint64_t primary,
+                     CancelPromotion(cluster.get(), &*work.repository, options, &work.progress));
+    if (common.json()) {
+      nlohmann::json out = {{"promoting", false}};
+      if (primary != 0) out["primary"] = std::to_string(primary);
+      return work.JsonOutput(out);
+    }
+    if (primary == 0) return "The cluster stays a standby.\n";
+    return fmt::format(
+        "The cluster stays a standby. The primary is cluster {}. If that has paused its writes, "
+        "its `backup follow` resumes them. If they stay paused, `tikv-ctl cluster` on the primary "
+        "says why.\n",
+        primary);
   }
   ASSIGN_OR_RETURN(const RestoreState state,
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));

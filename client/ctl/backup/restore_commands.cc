@@ -1,6 +1,7 @@
 // tikv-ctl restore and migrate.
 #include <fmt/format.h>
 
+#include "backup/cluster/history.h"
 #include "backup/cluster/regions.h"
 #include "backup/log/demotion.h"
 #include "backup/migration/migrate.h"
@@ -87,7 +88,8 @@ absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
               : fmt::format("Nothing was restored: the {} has finished already.\n", state.job);
 }
 
-absl::StatusOr<std::string> AbortJob(RestoreClaim* claim, const BackupCommand& command, bool json) {
+absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
+                                     const BackupCommand& command, bool json) {
   const RestoreState state = claim->state();
   if (state.follows() && !command.keep_data)
     return FailedPrecondition(
@@ -100,6 +102,7 @@ absl::StatusOr<std::string> AbortJob(RestoreClaim* claim, const BackupCommand& c
         "removing the restored keys would also remove the versions of keys that were deleted there "
         "earlier: add --drop-history, or --keep-data");
   }
+  if (state.standby) RETURN_IF_ERROR(Demotion::Forget(cluster));
   RETURN_IF_ERROR(claim->Abort(clear));
   if (json) return Indented({{"aborted", state.job}, {"incomplete", written && !clear}});
   return fmt::format("Gave up the {}.{}\n", state.job,
@@ -111,7 +114,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
   ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
   for (const Scope scope : {Scope::kPartial, Scope::kWhole}) {
     ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, scope));
-    if (claim.state().unfinished()) return AbortJob(&claim, command, json);
+    if (claim.state().unfinished()) return AbortJob(cluster, &claim, command, json);
   }
   if (!command.keep_data || !cluster->is_current())
     return FailedPrecondition(
@@ -234,15 +237,37 @@ std::string MigrationText(const MigrationResult& result, bool finished, const st
   return text + "Run this again to catch up. To switch over, stop the writers and add --finish.\n";
 }
 
-// The regions keep a read-only fence when PD loses its record of the switchover or failover.
-bool HasForgottenFence(ClusterLink* cluster) {
-  const auto first =
-      cluster->CallPd<pdpb::GetRegionResponse>("GetRegion", pdpb::GetRegionRequest());
-  if (!first.ok() || protocol::FenceOf(first->region()) != protocol::FenceKind::kReadOnly)
-    return false;
-  // Read after the fence, since a switchover may just have begun.
-  const absl::StatusOr<DemotionState> demotion = Demotion::Read(cluster);
-  return demotion.ok() && demotion->phase == DemotionPhase::kNone;
+// The regions keep their fences when PD loses its record of why they have them.
+absl::StatusOr<std::string> ForgottenFenceWarning(ClusterLink* cluster) {
+  using enum protocol::FenceKind;
+  // Only some regions may have one.  But a large cluster takes seconds to list, so without a
+  // recovery, the first region stands for all.
+  ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(cluster));
+  const bool was_recovered = IsRecovery(epoch.id);
+  KeyRange range;
+  if (!was_recovered) range.end.push_back('\0');
+  ASSIGN_OR_RETURN(const std::set<protocol::FenceKind> fences, FencesIn(cluster, range));
+  // Read after the fences, since a switchover or a restore may just have begun.
+  ASSIGN_OR_RETURN(const DemotionState demotion, Demotion::Read(cluster));
+  ASSIGN_OR_RETURN(RestoreClaim whole, RestoreClaim::Read(cluster, Scope::kWhole));
+  ASSIGN_OR_RETURN(RestoreClaim partial, RestoreClaim::Read(cluster, Scope::kPartial));
+  if (demotion.phase != DemotionPhase::kNone || whole.state().fenced()) return "";
+  if (fences.contains(kReadOnly))
+    return fmt::format(
+        "this cluster is read-only for a switchover or failover that its PD has forgotten. Run "
+        "`standby switchover --cancel` on the standby. Only if that says \"The primary is cluster "
+        "{}\", open this cluster with `restore --abort --keep-data`",
+        cluster->id());
+  // PD hears a moment late that a fence was lifted.
+  if (!was_recovered || whole.state().unfinished()) return "";
+  if (fences.contains(kStandby))
+    return "this cluster serves nothing, because it is a standby and its PD has forgotten that: "
+           "make a new standby from an empty cluster";
+  if (fences.contains(kRestore) && partial.state().phase == RestorePhase::kNone)
+    return "some ranges are closed for a restore that this cluster's PD has forgotten. `restore "
+           "--abort "
+           "--keep-data` opens them, but their data may be incomplete";
+  return "";
 }
 
 }  // namespace
@@ -255,17 +280,14 @@ void WarnIfIncomplete(const Common& common) {
     fmt::print(stderr,
                "warning: writes are paused for a switchover, which needs `tikv-ctl backup follow` "
                "to run; if that hangs, start another\n");
+  if (const std::string warning = ForgottenFenceWarning(&cluster).value_or(""); !warning.empty())
+    fmt::print(stderr, "warning: {}\n", warning);
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;
-    const bool is_unclaimed = scope == Scope::kWhole && !claim->state().fenced();
-    if (is_unclaimed && demotion->phase == DemotionPhase::kDeposed)
+    if (scope == Scope::kWhole && demotion->phase == DemotionPhase::kDeposed &&
+        !claim->state().fenced())
       fmt::print(stderr, "warning: this cluster is read-only, because a standby has replaced it\n");
-    if (is_unclaimed && demotion->phase == DemotionPhase::kNone && HasForgottenFence(&cluster))
-      fmt::print(stderr,
-                 "warning: this cluster is read-only for a switchover or failover that its PD has "
-                 "forgotten. Only if `standby switchover --cancel` succeeds on the standby, open "
-                 "this cluster with `restore --abort --keep-data`\n");
     if (const RestoreState& state = claim->state(); state.follows())
       fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
                  TimeText(claim->standby().position));

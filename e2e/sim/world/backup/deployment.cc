@@ -85,7 +85,7 @@ Program& Deployment::Promote(Site& site, client::PromotionMode mode) {
 
 Program& Deployment::CancelPromotion(Site& site) {
   return Launch(site, "promote --cancel", [](Program& p) {
-    return client::CancelPromotion(p.cluster(), p.repository(), {}, p.progress());
+    return client::CancelPromotion(p.cluster(), p.repository(), {}, p.progress()).status();
   });
 }
 
