@@ -100,7 +100,7 @@ absl::Status Handover::PauseAndOffer(const std::string& epoch, FinishLog finish_
   Demotion demotion(&cluster_, &repository_);
   RETURN_IF_ERROR(demotion.StopWrites(request_.id, tenure_.generation, epoch));
   options_.cancelled = [&] { return absl::IsCancelled(demotion.Check()); };
-  HandoverOffer offer;
+  HandoverOffer offer{.successor = request_.successor};
   ASSIGN_OR_RETURN(offer.backup, SaveUnloggedData());
   ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
   RETURN_IF_ERROR(cluster_.RaiseTimestamp(now + kStoresSlack));

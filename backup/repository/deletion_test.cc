@@ -91,11 +91,13 @@ TEST_F(DeletionTest, SparesTheBackupOfAnOfferUntilItIsCancelledOrTheSuccessorHas
   Handshake handshake(&repository_, 1, 0);
   const auto offer = [&](const std::string& id) {
     ASSERT_TRUE(handshake.Request({.id = id, .successor = 2}).ok());
-    ASSERT_TRUE(handshake.Offer(id, {.ts = 20, .backup = full_.Id()}).ok());
+    ASSERT_TRUE(handshake.Offer(id, {.ts = 20, .backup = full_.Id(), .successor = 2}).ok());
   };
   Make(full_);
   ASSERT_TRUE(repository_.catalog().Pin(1, 2, 10, /*loading=*/false).ok());
   offer("first");
+  EXPECT_TRUE(is_spared());
+  ASSERT_TRUE(handshake.Request({.id = "rival", .successor = 3}).ok());
   EXPECT_TRUE(is_spared());
   ASSERT_TRUE(handshake.Cancel("first", "a test").ok());
   EXPECT_FALSE(is_spared());

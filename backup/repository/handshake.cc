@@ -6,7 +6,7 @@ namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HandoverRequest, id, successor, max_pause_ms,
                                                 needs_increment, min_ts)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOffer, ts, backup)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HandoverOffer, ts, backup, successor)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HandoverOutcome, promotion, reason)
 
 std::string Handshake::Folder() const {
@@ -15,6 +15,17 @@ std::string Handshake::Folder() const {
 
 std::string Handshake::PathOf(const std::string& id, const char* step) const {
   return fmt::format("{}/{}.{}", Folder(), id, step);
+}
+
+absl::StatusOr<std::vector<std::string>> Handshake::AttemptsWith(std::string_view step) {
+  ASSIGN_OR_RETURN(const std::vector<objstore::Entry> files, objects_.List(Folder()));
+  const std::string suffix = fmt::format(".{}", step);
+  std::vector<std::string> ids;
+  for (const objstore::Entry& file : files) {
+    if (file.name.ends_with(suffix))
+      ids.push_back(file.name.substr(0, file.name.size() - suffix.size()));
+  }
+  return ids;
 }
 
 absl::StatusOr<bool> Handshake::Exists(const std::string& path) {
@@ -91,14 +102,25 @@ absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
   return outcome;
 }
 
+absl::Status Handshake::CancelAll(std::string_view reason) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> ids, AttemptsWith("seen"));
+  for (const std::string& id : ids) RETURN_IF_ERROR(CancelOffer(id, reason).status());
+  return absl::OkStatus();
+}
+
+// Another standby may have replaced its request since.
 absl::StatusOr<std::optional<Promotion>> Handshake::StandingOffer() {
-  ASSIGN_OR_RETURN(const std::optional<HandoverRequest> request, LastRequest());
-  if (!request) return std::nullopt;
-  ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer, OfferOf(request->id));
-  ASSIGN_OR_RETURN(const std::optional<HandoverOutcome> outcome,
-                   ReadRecord<HandoverOutcome>(&objects_, PathOf(request->id, "outcome")));
-  if (!offer || (outcome && !outcome->committed())) return std::nullopt;
-  return Promotion{.successor = request->successor, .backup = offer->backup};
+  ASSIGN_OR_RETURN(const std::vector<std::string> ids, AttemptsWith("offer"));
+  std::optional<HandoverOffer> latest;
+  for (const std::string& id : ids) {
+    ASSIGN_OR_RETURN(const std::optional<HandoverOutcome> outcome,
+                     ReadRecord<HandoverOutcome>(&objects_, PathOf(id, "outcome")));
+    if (outcome && !outcome->committed()) continue;
+    ASSIGN_OR_RETURN(const std::optional<HandoverOffer> offer, OfferOf(id));
+    if (offer && (!latest || offer->ts > latest->ts)) latest = offer;
+  }
+  if (!latest) return std::nullopt;
+  return Promotion{.successor = latest->successor, .backup = latest->backup};
 }
 
 absl::StatusOr<bool> Handshake::IsDecided(const std::string& id) {

@@ -33,6 +33,7 @@ struct HandoverRequest {
 struct HandoverOffer {
   uint64_t ts = 0;
   BackupId backup = {};  // As in Promotion.
+  uint64_t successor = 0;
 };
 
 // How an attempt has ended.
@@ -66,7 +67,9 @@ class Handshake {
   // Cancel for a primary that may have made its offer.  Unavailable unless the request and its
   // acknowledgement are there.
   absl::StatusOr<HandoverOutcome> CancelOffer(const std::string& id, std::string_view reason);
-  // The successor and the backup of the last request's offer, unless that was cancelled.
+  // Cancel for all attempts that the primary has acknowledged, whichever standby has made them.
+  absl::Status CancelAll(std::string_view reason);
+  // The successor and the backup of the latest offer that was not cancelled.
   absl::StatusOr<std::optional<Promotion>> StandingOffer();
   absl::StatusOr<bool> IsDecided(const std::string& id);
   // That the user has opened the generation's primary as a separate cluster after its end.  Its PD
@@ -79,6 +82,7 @@ class Handshake {
  private:
   std::string Folder() const;
   std::string PathOf(const std::string& id, const char* step) const;
+  absl::StatusOr<std::vector<std::string>> AttemptsWith(std::string_view step);
   absl::StatusOr<bool> Exists(const std::string& path);
   absl::Status CheckPresent(const std::string& path);
   absl::StatusOr<HandoverOutcome> Decide(const std::string& id, const HandoverOutcome& wanted);

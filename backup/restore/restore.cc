@@ -89,7 +89,7 @@ class RestoreRun {
       RETURN_IF_ERROR(PrepareReload());
     } else if (!options_.selection && !(options_.standby && claim_.state().unfinished())) {
       RETURN_IF_ERROR(CheckKeyspacesFit(&cluster_, settings_.keyspaces));
-      if (options_.standby) RETURN_IF_ERROR(CheckLaterIdsUnused(&cluster_, settings_.keyspaces));
+      if (options_.standby) RETURN_IF_ERROR(CheckNoOtherKeyspaces(&cluster_, settings_.keyspaces));
     }
     RETURN_IF_ERROR(options_.selection
                         ? ClaimSelection(*options_.selection)

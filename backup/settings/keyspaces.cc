@@ -324,16 +324,18 @@ absl::Status CheckKeyspacesFit(ClusterLink* cluster, const Json& keyspaces) {
   return absl::OkStatus();
 }
 
-absl::Status CheckLaterIdsUnused(ClusterLink* cluster, const Json& keyspaces) {
+absl::Status CheckNoOtherKeyspaces(ClusterLink* cluster, const Json& keyspaces) {
   const std::map<uint64_t, Json> wanted = KeyspacesById(keyspaces);
   if (wanted.empty() || cluster->api() != kvrpcpb::V2) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto used, ReadUsedIds(cluster->rest()));
-  const auto later = used.upper_bound(wanted.rbegin()->first);
-  if (later == used.end()) return absl::OkStatus();
-  return FailedPrecondition(
-      "this cluster has used keyspace id {}, which the primary may give to a new keyspace: use a "
-      "new cluster, and create no keyspaces there, not even by keyspace.pre-alloc",
-      later->first);
+  for (const auto& [id, own] : used) {
+    if (wanted.contains(id)) continue;
+    return FailedPrecondition(
+        "this cluster has used keyspace id {}, which the primary does not list: use a new cluster, "
+        "and create no keyspaces there, not even by keyspace.pre-alloc",
+        id);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster) {

@@ -44,8 +44,9 @@ absl::Status CheckSameKeyspaceIds(ClusterLink* cluster, const nlohmann::json& ke
 // FailedPrecondition if RestoreKeyspaces would find one of their ids or names taken, or one of them
 // with another kind of GC.
 absl::Status CheckKeyspacesFit(ClusterLink* cluster, const nlohmann::json& keyspaces);
-// For a new standby.  FailedPrecondition if it has used an id above all of theirs.
-absl::Status CheckLaterIdsUnused(ClusterLink* cluster, const nlohmann::json& keyspaces);
+// For a new standby.  FailedPrecondition if it has used any other id: the primary may come to need
+// that id, or that keyspace's name.
+absl::Status CheckNoOtherKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces);
 // Whether the cluster has data of keyspaces that its PD does not list.
 absl::StatusOr<bool> HasUnlistedKeyspaces(ClusterLink* cluster);
 // For a cluster that serves: only creates the missing ones, and warns of those in another state.

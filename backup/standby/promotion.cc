@@ -60,17 +60,16 @@ class Promoter {
     return decided ? TooLateToCancel() : absl::OkStatus();
   }
 
-  // The switchover that a user means to cancel may be another standby's.
-  absl::StatusOr<uint64_t> SettledPrimary() {
+  // The switchover that a user means to give up may be another standby's, which may be gone.
+  // Returns the primary, which no handover that has begun can replace any more.
+  absl::StatusOr<uint64_t> CancelAllHandovers() {
     RETURN_IF_ERROR(run_.CheckReadable());
-    ASSIGN_OR_RETURN(const Succession succession, catalog_.ReadSuccession(state().source));
-    ASSIGN_OR_RETURN(
-        const std::optional<Promotion> offer,
-        Handshake(&repository_, state().source, succession.promotions.size()).StandingOffer());
-    if (offer)
-      return FailedPrecondition("the switchover to cluster {} is unfinished; run this there",
-                                offer->successor);
-    return succession.Primary(state().source);
+    ASSIGN_OR_RETURN(const Succession before, catalog_.ReadSuccession(state().source));
+    RETURN_IF_ERROR(Handshake(&repository_, state().source, before.promotions.size())
+                        .CancelAll("it was cancelled on another standby"));
+    ASSIGN_OR_RETURN(const Succession after, catalog_.ReadSuccession(state().source));
+    RETURN_IF_ERROR(run_.CheckReadable());  // The mount may have been lost meanwhile.
+    return after.Primary(state().source);
   }
 
  private:
@@ -487,7 +486,7 @@ absl::StatusOr<uint64_t> CancelPromotion(ClusterLink* cluster, Repository* repos
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
   Promoter promoter(cluster, repository, std::move(claim), &options, progress);
   RETURN_IF_ERROR(promoter.Cancel());
-  const absl::StatusOr<uint64_t> primary = promoter.SettledPrimary();
+  const absl::StatusOr<uint64_t> primary = promoter.CancelAllHandovers();
   if (!primary.ok())
     progress->Warn(
         fmt::format("cannot tell which cluster is the primary: {}", Message(primary.status())));

@@ -37,8 +37,8 @@ absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, Repository* re
                                             const StandbyOptions& options, Progress* progress);
 
 // Gives the standby back to FollowLog after a promotion that was interrupted, or is under way.
-// FailedPrecondition if that is already decided.  Returns the id of the cluster that the bucket
-// has as the primary, or 0 and a warning if that is uncertain.
+// FailedPrecondition if that is already decided.  Also cancels the switchovers of other standbys,
+// and returns the id of the cluster that is then the primary; 0 and a warning if that part fails.
 absl::StatusOr<uint64_t> CancelPromotion(ClusterLink* cluster, Repository* repository,
                                          const StandbyOptions& options, Progress* progress);
 

@@ -192,12 +192,16 @@ func TestARebuiltPDReportsOtherFencesThatItHasForgotten(t *testing.T) {
 		s.loseAndRebuildPD()
 		s.await("the warning", func() bool { return strings.Contains(s.ctl("cluster"), warning) })
 	}
+	// A forced PD may have the record of an earlier restore.
+	_, err := target.etcd().Put(target.ctx, "/global/config/tikv-backup/partial-restore", `{"job": "earlier", "finished": true}`)
+	must(t, err)
+	contains(t, target.ctl("cluster"), "closed for a restore")
 	target.ctl("restore", "--abort", "--keep-data")
 	target.ctl("txn", "put", "a", "1")
 }
 
-// stallAtOffer begins a switchover, and suspends its command until resume, which awaits its success.
-func (p *pair) stallAtOffer() (resume func()) {
+// stallAtOffer begins a switchover, and suspends its command until resume, which returns its output.
+func (p *pair) stallAtOffer() (resume func() string) {
 	t := p.primary.t
 	p.writers[p.primary].kill()
 	run := p.standby.launch(p.standby.command("standby", "switchover", p.url, handshake))
@@ -208,15 +212,14 @@ func (p *pair) stallAtOffer() (resume func()) {
 	must(t, run.Process.Signal(syscall.SIGSTOP))
 	p.writers[p.primary] = p.primary.followInto(p.url)
 	p.awaitStep(p.writers[p.primary], "offer")
-	return func() {
+	return func() string {
 		must(t, run.Process.Signal(syscall.SIGCONT))
-		contains(t, run.output(), "The cluster takes writes")
-		p.primary, p.standby = p.standby, p.primary
+		return run.output()
 	}
 }
 
 // The user opens a primary whose PD has forgotten a switchover if --cancel names it.
-func TestCancellingOnAnotherStandbyDoesNotNameTheOldPrimary(t *testing.T) {
+func TestCancellingOnAnotherStandbyNamesOnlyALastingPrimary(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
 	first, second, other := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed), single(t, allow(url))
@@ -226,10 +229,16 @@ func TestCancellingOnAnotherStandbyDoesNotNameTheOldPrimary(t *testing.T) {
 	cancel := func(url string) string { return other.ctl("standby", "switchover", url, "--cancel") }
 
 	resume := p.stallAtOffer()
-	undecided := cancel(url)
-	contains(t, undecided, "the switchover to cluster "+second.clusterID()+" is unfinished")
-	require.NotContains(t, undecided, "The primary is")
-	resume()
+	p.writers[first].kill()
+	other.refuses("the primary does not answer", "standby", "switchover", url) // This replaces the request.
+	contains(t, cancel(url), "The primary is cluster "+first.clusterID())
+	first.ctl("restore", "--abort", "--keep-data")
+	contains(t, resume(), "cancelled on another standby")
+	second.refuses("is a standby", "txn", "put", "a", "2")
+
+	p.writers[first] = first.followInto(url)
+	p.catchUp()
+	p.switchOver()
 	contains(t, cancel(url), "The primary is cluster "+second.clusterID())
 	require.NotContains(t, cancel(t.TempDir()), "The primary is")
 }
@@ -243,5 +252,7 @@ func TestAReloadedPrimaryKeepsNothingOfItsFormerRole(t *testing.T) {
 	follower.kill()
 	old.ctl("restore", "--abort", "--keep-data")
 	old.ctl("txn", "put", "a", "2")
-	require.NotContains(t, old.ctl("cluster"), "a standby has replaced it")
+	status := old.ctl("cluster")
+	contains(t, status, "was given up")
+	require.NotContains(t, status, "a standby has replaced it")
 }

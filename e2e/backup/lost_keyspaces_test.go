@@ -243,22 +243,30 @@ func TestAStandbyExplainsAKeyspaceThatTookThePrimarysID(t *testing.T) {
 	standby.refuses("does not exist", "txn", "get", "--keyspace=own", "k")
 }
 
-func TestANewStandbyMustNotHaveUsedLaterKeyspaceIDs(t *testing.T) {
+func TestANewStandbyMayHaveOnlyThePrimarysKeyspaces(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
-	primary, standby := withKeyspaces(t, url, "shop"), withKeyspaces(t, url, "shop", "reports")
+	primary := withKeyspaces(t, url)
+	primary.postKeyspace("keyspaces/id", `{"id": 2, "name": "shop"}`)
 	primary.awaitLog(primary.followInto(url))
-	standby.refuses("has used keyspace id 2", "standby", "follow", url)
-	standby.ctl("txn", "put", "--keyspace=reports", "k", "v")
+	for _, id := range []string{"1", "3"} {
+		standby := withKeyspaces(t, url)
+		standby.postKeyspace("keyspaces/id", `{"id": `+id+`, "name": "own"}`)
+		standby.refuses("has used keyspace id "+id, "standby", "follow", url)
+		standby.ctl("txn", "put", "--keyspace=own", "k", "v")
+	}
 }
 
-func TestAPrimaryCreatesNoKeyspacesWhileItHandsOver(t *testing.T) {
+func TestAPrimaryChangesNoKeyspacesWhileItHandsOver(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
-	p := newPair(url, withKeyspaces(t, url), withKeyspaces(t, url))
+	p := newPair(url, withKeyspaces(t, url, "old"), withKeyspaces(t, url))
 	resume := p.stallAtOffer()
-	p.primary.refuses("a switchover is under way", "keyspace", "create", "late")
-	resume()
+	for _, change := range []string{"create late", "disable old", "delete old --yes --grace=0s"} {
+		p.primary.refuses("a switchover is under way", strings.Fields("keyspace "+change)...)
+	}
+	contains(t, resume(), "The cluster takes writes")
+	p.primary, p.standby = p.standby, p.primary
 	p.primary.ctl("keyspace", "create", "shop")
 	p.primary.ctl("txn", "put", "--keyspace=shop", "k", "v")
 	p.catchUp()

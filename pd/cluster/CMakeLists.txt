@@ -5,7 +5,7 @@ tikv_library(NAME pd_cluster PCH proto
     recovery_runner.cc region_cache.cc region_jobs.cc region_mirror.cc region_registry.cc replication_mode.cc
     rule_registry.cc safe_point_registry.cc scheduler_registry.cc scheduling_loop.cc settings.cc state.cc stop_check.cc stop_reservations.cc
     store_registry.cc stored_state.cc tidb_keys.cc writer.cc
-    key_kind_registry.cc lookup_guard.cc restore_claim.cc rollbacks.cc
+    handover.cc key_kind_registry.cc lookup_guard.cc restore_claim.cc rollbacks.cc
     access_registry.cc enforcement.cc storage_meter.cc tenants.cc traffic_meter.cc
   DEPS pd_recovery pd_schedule pd_meta pd_port lib_config lib_env lib_engine lib_metrics lib_pdchannel protocol)
 

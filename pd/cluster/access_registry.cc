@@ -5,6 +5,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
+#include "pd/cluster/handover.h"
 #include "pd/meta/reserved_keys.h"
 #include "protocol/reason.h"
 
@@ -152,6 +153,7 @@ absl::StatusOr<AccessChange> AccessRegistry::Apply(const LockedState& state,
                                                    const AccessChange& change,
                                                    const std::string& caller, MetaOps* ops) {
   if (table_.lost()) return CheckWritable(state);
+  RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
   RETURN_IF_ERROR(enforcement_->CheckTableIsNewest(state));
   RETURN_IF_ERROR(CheckGrants(state, change.grants));
   GrantTable next = NextTable(change);

@@ -34,8 +34,8 @@ class AccessRegistry {
   // Makes all of the change or none; `done` gets the part that made a difference.  Errors:
   //   InvalidArgument     a grant or the resulting table is invalid
   //   NotFound            there is no such grant to revoke
-  //   FailedPrecondition  the format is too old, a server does not authenticate, or the name
-  //                       `caller` could make no further change
+  //   FailedPrecondition  the format is too old, a server does not authenticate, a switchover is
+  //                       under way, or the name `caller` could make no further change
   //   Unavailable         the table is lost, or a store has yet to report
   void Change(const AccessChange& change, const std::string& caller,
               Callback<absl::StatusOr<AccessChange>> done);

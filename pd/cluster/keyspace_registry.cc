@@ -6,8 +6,8 @@
 
 #include "lib/base/check.h"
 #include "lib/env/executor.h"
+#include "pd/cluster/handover.h"
 #include "pd/core/gc_config.h"
-#include "pd/core/json.h"
 #include "pd/meta/standby_position.h"
 #include "protocol/pd_recovery.h"
 
@@ -171,6 +171,7 @@ void KeyspaceRegistry::Change(
     absl::FunctionRef<absl::StatusOr<Keyspace>(const LockedState&, MetaOps*)> change, Done done) {
   leader_->Change<Keyspace>(
       [&](const LockedState& state, MetaOps* ops) -> absl::StatusOr<Keyspace> {
+        RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
         ASSIGN_OR_RETURN(Keyspace changed, change(state, ops));
         enforcement_->FollowKeyspaces(state);
         if (HasOwnSafePoints(changed)) safe_points_->AddScope(state, changed.id());
@@ -190,15 +191,8 @@ void KeyspaceRegistry::Change(
 
 // The primary will give the same id to its next keyspace, which the standby could then not follow.
 absl::Status KeyspaceRegistry::CheckMayChooseIds() const {
-  meta::MetaStore* const store = leader_->host().meta;
-  // First, since one transaction ends the demotion and sets the position.
-  const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kDemotionItem);
-  ASSIGN_OR_RETURN(const meta::RangeResult found,
-                   store->RangeLocal(meta::KeySelector::Single(key)));
-  const auto demotion = ParseJson(found.kvs.empty() ? "{}" : found.kvs[0].value);
-  if (demotion.ok() && protocol::IsHandingOver(JsonMember(*demotion, "phase", 0)))
-    return FailedPrecondition("a switchover is under way: create the keyspace once it has ended");
-  ASSIGN_OR_RETURN(const auto position, meta::ReadStandbyPosition(store));
+  RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
+  ASSIGN_OR_RETURN(const auto position, meta::ReadStandbyPosition(leader_->host().meta));
   if (!position) return absl::OkStatus();
   return FailedPrecondition("this cluster is a standby: create the keyspace on its primary");
 }

@@ -13,8 +13,9 @@
 
 namespace tikv::pd {
 
-// Thread-safe.  Errors are those of KeyspaceTable.  Under API V2, regions are split at the bounds
-// of each keyspace.  Invariant: a keyspace with keyspace-level GC has a scope from its creation on.
+// Thread-safe.  Errors are those of KeyspaceTable and CheckNotHandingOver.  Under API V2, regions
+// are split at the bounds of each keyspace.  Invariant: a keyspace with keyspace-level GC has a
+// scope from its creation on.
 class KeyspaceRegistry {
  public:
   using Done = Callback<absl::StatusOr<Keyspace>>;
@@ -30,7 +31,7 @@ class KeyspaceRegistry {
 
   // A store uses API V2.
   void NoteApiV2();
-  // A standby, and a primary that is handing over, refuse unless they are given the `id`.
+  // A standby refuses unless it is given the `id`.
   void Create(const std::string& name, const KeyspaceTable::ConfigChanges& config,
               std::optional<uint64_t> id, Done done);
   void Configure(uint32_t id, const KeyspaceTable::ConfigChanges& changes, Done done);

@@ -9,6 +9,7 @@
 #include "lib/rpc/channel.h"
 #include "lib/rpc/typed.h"
 #include "pd/cluster/cluster.h"
+#include "pd/cluster/handover.h"
 #include "pd/gc/route.h"
 #include "pd/meta/standby_position.h"
 #include "proto/kvrpcpb_txn.pb.h"
@@ -79,6 +80,7 @@ void KeyspacePurger::SchedulePass() {
 void KeyspacePurger::BeginPass() {
   const auto idle = [](const ClusterState& s) { return s.keyspaces.deletions().empty(); };
   if (!cluster_->bootstrapped() || cluster_->Read(idle)) return SchedulePass();
+  if (!CheckNotHandingOver(cluster_->host().meta).ok()) return SchedulePass();
   const auto standby = meta::ReadStandbyPosition(cluster_->host().meta);
   if (!standby.ok()) return SchedulePass();
   cluster_->keyspaces().BeginPurges(

@@ -156,6 +156,27 @@ TEST_F(PurgerTest, UnderApiV1AKeyspaceOwnsNoKeys) {
   EXPECT_TRUE(store_->deleted.empty() && restrictions_.closed_keyspaces().empty());
 }
 
+TEST_F(PurgerTest, NothingChangesWhileThePrimaryHandsOver) {
+  cluster_->keyspaces().NoteApiV2();
+  const auto item = [](std::string_view name) {
+    return std::string(protocol::kBackupConfigPath).append(name);
+  };
+  Delete(1, 5);
+  Commit(meta::Op::Put(item(protocol::kDemotionItem), R"({"phase":2})"));
+  SyncFor(15);
+  EXPECT_FALSE(Table().DeletionOf(1)->purging);
+  EXPECT_FALSE(Undelete());
+  EXPECT_FALSE(Create("b", 7).ok());
+  EXPECT_THAT(Put(Tenant("app")).ToString(), testing::HasSubstr("a switchover is under way"));
+
+  Commit(meta::Op::Put(item(protocol::kStandbyPositionItem), "0"));
+  EXPECT_TRUE(Create("b", 7).ok());
+  Commit(meta::Op::Delete(item(protocol::kStandbyPositionItem)));
+  Commit(meta::Op::Put(item(protocol::kDemotionItem), R"({"phase":5})"));
+  SyncFor(15);
+  EXPECT_THAT(store_->deleted, testing::Not(testing::IsEmpty()));
+}
+
 TEST_F(PurgerTest, AStandbyOnlyGivesUpTheName) {
   cluster_->keyspaces().NoteApiV2();
   const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kStandbyPositionItem);

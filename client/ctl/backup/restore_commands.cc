@@ -260,10 +260,13 @@ absl::StatusOr<std::string> ForgottenFenceWarning(ClusterLink* cluster) {
         cluster->id());
   // PD hears a moment late that a fence was lifted.
   if (!was_recovered || whole.state().unfinished()) return "";
+  if (fences.empty())
+    return "PD has not heard from any region since its recovery, so it cannot tell whether they "
+           "serve; run this again in a moment";
   if (fences.contains(kStandby))
     return "this cluster serves nothing, because it is a standby and its PD has forgotten that: "
            "make a new standby from an empty cluster";
-  if (fences.contains(kRestore) && partial.state().phase == RestorePhase::kNone)
+  if (fences.contains(kRestore) && !partial.state().unfinished())
     return "some ranges are closed for a restore that this cluster's PD has forgotten. `restore "
            "--abort "
            "--keep-data` opens them, but their data may be incomplete";
@@ -292,8 +295,8 @@ void WarnIfIncomplete(const Common& common) {
       fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
                  TimeText(claim->standby().position));
     else if (state.unfinished() && (state.token != 0 || !state.part.empty()))
-      fmt::print(stderr, "warning: this cluster may be incomplete, since the {} has not finished\n",
-                 state.job);
+      fmt::print(stderr, "warning: this cluster may be incomplete, since the {} {}\n", state.job,
+                 state.aborted() ? "was given up" : "has not finished");
   }
 }
 
