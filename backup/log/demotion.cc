@@ -88,6 +88,9 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
                      RestoreClaim::Read(&cluster_, RestoreClaim::Scope::kWhole));
     if (claim.state().standby && claim.state().unfinished() && !claim.state().aborted())
       return std::nullopt;
+    // A PD that was forced may have missed the offer.
+    if (state_.phase == DemotionPhase::kFencing && epoch.id != state_.epoch && IsRecovery(epoch.id))
+      RETURN_IF_ERROR(PrepareToOffer());
     // This needs no bucket, which may be what has failed.
     if (state_.under_way() && state_.phase != DemotionPhase::kOffered) RETURN_IF_ERROR(Reopen());
     ASSIGN_OR_RETURN(const Tenure tenure, DecideOffer(reason));

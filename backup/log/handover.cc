@@ -89,6 +89,10 @@ absl::Status Handover::Prepare() {
   if (request_.needs_increment)
     RETURN_IF_ERROR(CreateBackup(&cluster_, &repository_, options_, &progress_).status());
   RETURN_IF_ERROR(ReachAllRegions(&cluster_));  // Now, while writes go on.
+  // PD may have forgotten an offer, even one for this request.  It would lack the writes since.
+  ASSIGN_OR_RETURN(const bool cancelled,
+                   handshake_.CancelOffers("the primary has lost track of its offer"));
+  if (!cancelled) return Cancelled("a standby has taken over already");
   ASSIGN_OR_RETURN(const bool decided, handshake_.IsDecided(request_.id));
   return decided ? Cancelled("the standby has withdrawn its request") : absl::OkStatus();
 }

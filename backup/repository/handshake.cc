@@ -102,10 +102,13 @@ absl::StatusOr<HandoverOutcome> Handshake::Decide(const std::string& id,
   return outcome;
 }
 
-absl::Status Handshake::CancelAll(std::string_view reason) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> ids, AttemptsWith("seen"));
-  for (const std::string& id : ids) RETURN_IF_ERROR(CancelOffer(id, reason).status());
-  return absl::OkStatus();
+absl::StatusOr<bool> Handshake::CancelEach(std::string_view step, std::string_view reason) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> ids, AttemptsWith(step));
+  for (const std::string& id : ids) {
+    ASSIGN_OR_RETURN(const HandoverOutcome outcome, CancelOffer(id, reason));
+    if (outcome.committed()) return false;
+  }
+  return true;
 }
 
 // Another standby may have replaced its request since.

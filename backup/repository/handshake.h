@@ -67,8 +67,10 @@ class Handshake {
   // Cancel for a primary that may have made its offer.  Unavailable unless the request and its
   // acknowledgement are there.
   absl::StatusOr<HandoverOutcome> CancelOffer(const std::string& id, std::string_view reason);
-  // Cancel for all attempts that the primary has acknowledged, whichever standby has made them.
-  absl::Status CancelAll(std::string_view reason);
+  // CancelOffer for all attempts that the primary has acknowledged, whichever standby has made
+  // them, or only for those that have an offer.  False if one has committed.
+  absl::StatusOr<bool> CancelAll(std::string_view reason) { return CancelEach("seen", reason); }
+  absl::StatusOr<bool> CancelOffers(std::string_view reason) { return CancelEach("offer", reason); }
   // The successor and the backup of the latest offer that was not cancelled.
   absl::StatusOr<std::optional<Promotion>> StandingOffer();
   absl::StatusOr<bool> IsDecided(const std::string& id);
@@ -83,6 +85,7 @@ class Handshake {
   std::string Folder() const;
   std::string PathOf(const std::string& id, const char* step) const;
   absl::StatusOr<std::vector<std::string>> AttemptsWith(std::string_view step);
+  absl::StatusOr<bool> CancelEach(std::string_view step, std::string_view reason);
   absl::StatusOr<bool> Exists(const std::string& path);
   absl::Status CheckPresent(const std::string& path);
   absl::StatusOr<HandoverOutcome> Decide(const std::string& id, const HandoverOutcome& wanted);

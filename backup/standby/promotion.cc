@@ -66,7 +66,8 @@ class Promoter {
     RETURN_IF_ERROR(run_.CheckReadable());
     ASSIGN_OR_RETURN(const Succession before, catalog_.ReadSuccession(state().source));
     RETURN_IF_ERROR(Handshake(&repository_, state().source, before.promotions.size())
-                        .CancelAll("it was cancelled on another standby"));
+                        .CancelAll("it was cancelled on another standby")
+                        .status());
     ASSIGN_OR_RETURN(const Succession after, catalog_.ReadSuccession(state().source));
     RETURN_IF_ERROR(run_.CheckReadable());  // The mount may have been lost meanwhile.
     return after.Primary(state().source);

@@ -243,6 +243,46 @@ func TestCancellingOnAnotherStandbyNamesOnlyALastingPrimary(t *testing.T) {
 	require.NotContains(t, cancel(t.TempDir()), "The primary is")
 }
 
+// The standby could commit that offer after the primary has taken more writes.
+func TestAnOfferThatPDHasForgottenIsCancelled(t *testing.T) {
+	t.Parallel()
+	for name, forget := range map[string]func(primary *site){
+		"forced": func(primary *site) { // From a member that has seen only the start of the pause.
+			const item = "/global/config/tikv-backup/demotion"
+			found, err := primary.etcd().Get(primary.ctx, item)
+			must(primary.t, err)
+			record := string(found.Kvs[0].Value)
+			contains(primary.t, record, `"phase":2`)
+			_, err = primary.etcd().Put(primary.ctx, item, strings.Replace(record, `"phase":2`, `"phase":1`, 1))
+			must(primary.t, err)
+			primary.PDs[0].Kill()
+			primary.PDs[0].AddFlags("--force-new-cluster")
+			must(primary.t, primary.StartStopped(primary.ctx))
+		},
+		"rebuilt and opened": func(primary *site) {
+			primary.loseAndRebuildPD()
+			primary.ctl("restore", "--abort", "--keep-data")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := t.TempDir()
+			first, second := single(t, allow(url)+quickFeed), single(t, allow(url))
+			first.ctl("txn", "put", "a", "1")
+			p := newPair(url, first, second)
+			resume := p.stallAtOffer()
+			p.writers[first].kill()
+			forget(first)
+			writer := first.followInto(url)
+			p.awaitStep(writer, "outcome")
+			require.NotContains(t, writer.out.String(), "stopping writes")
+			first.await("a write", func() bool { return first.command("txn", "put", "a", "2").Run() == nil })
+			contains(t, resume(), "still a standby")
+			second.refuses("is a standby", "txn", "put", "a", "3")
+		})
+	}
+}
+
 func TestAReloadedPrimaryKeepsNothingOfItsFormerRole(t *testing.T) {
 	t.Parallel()
 	url, old, promoted, writer := failedOver(t)

@@ -254,9 +254,9 @@ absl::StatusOr<std::string> ForgottenFenceWarning(ClusterLink* cluster) {
   if (demotion.phase != DemotionPhase::kNone || whole.state().fenced()) return "";
   if (fences.contains(kReadOnly))
     return fmt::format(
-        "this cluster is read-only for a switchover or failover that its PD has forgotten. Run "
-        "`standby switchover --cancel` on the standby. Only if that says \"The primary is cluster "
-        "{}\", open this cluster with `restore --abort --keep-data`",
+        "this cluster is read-only for a switchover or failover that its PD has forgotten. Stop "
+        "any `standby promote`, and run `standby switchover --cancel` on a standby. Only if that "
+        "says \"The primary is cluster {}\", open this cluster with `restore --abort --keep-data`",
         cluster->id());
   // PD hears a moment late that a fence was lifted.
   if (!was_recovered || whole.state().unfinished()) return "";
