@@ -125,6 +125,13 @@ absl::Status RestoreClaim::CheckHistory() {
   ASSIGN_OR_RETURN(const std::string history, cluster_->items().Read(protocol::kHistoryItem));
   if (state_.part.empty()) state_.history = history;
   if (history == state_.history) return absl::OkStatus();
+  if (state_.standby)
+    return FailedPrecondition(
+        "there was a recovery since the {} began, so its state is unknown. Run `backup follow` "
+        "here, which fails with advice if this cluster is the primary by now. Otherwise make a new "
+        "standby from an empty cluster; only if the primary is lost, open this one with `restore "
+        "--abort --keep-data`",
+        state_.job);
   return FailedPrecondition(
       "there was a recovery since the {} began, so its state is unknown: give it up with `restore "
       "--abort --keep-data`",

@@ -142,7 +142,8 @@ absl::StatusOr<Tenure> Demotion::DecideOffer(std::string_view reason) {
       const HandoverOutcome outcome,
       Handshake(repository_, tenure.folder, state_.generation).CancelOffer(state_.attempt, reason));
   ASSIGN_OR_RETURN(const Tenure decided, FindTenure(&cluster_, repository_));
-  if (!outcome.committed() || decided.end) return decided;
+  // In a later generation, a forced PD has missed that the cluster became the primary again.
+  if (!outcome.committed() || decided.end || decided.generation > state_.generation) return decided;
   return Unavailable("{} has lost the record of the switchover; check that it is mounted",
                      repository_->Url());
 }

@@ -266,6 +266,11 @@ absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repositor
   ASSIGN_OR_RETURN(RestoreClaim now, StandbyRun::ReadClaim(cluster));
   if (!index.HasGeneration(succession.promotions.size()) || !now.state().follows())
     return absl::OkStatus();
+  // PD may have forgotten a later offer too, which would lack the writes after the opening.
+  ASSIGN_OR_RETURN(const bool is_still_primary,
+                   Handshake(repository, state.source, succession.promotions.size())
+                       .CancelAll("the primary has lost track of its offer"));
+  if (!is_still_primary) return absl::OkStatus();
   return FailedPrecondition(
       "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
       "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "

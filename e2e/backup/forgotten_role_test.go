@@ -200,18 +200,21 @@ func TestARebuiltPDReportsOtherFencesThatItHasForgotten(t *testing.T) {
 	target.ctl("txn", "put", "a", "1")
 }
 
-// stallAtOffer begins a switchover, and suspends its command until resume, which returns its output.
+// stallAtOffer begins a generation's first switchover, and suspends its command until resume, which returns its output.
 func (p *pair) stallAtOffer() (resume func() string) {
 	t := p.primary.t
+	count := func(name string) int {
+		files, _ := filepath.Glob(p.url + "/*/.handshake/*/" + name)
+		return len(files)
+	}
 	p.writers[p.primary].kill()
+	requests, offers := count("request"), count("*.offer")
 	run := p.standby.launch(p.standby.command("standby", "switchover", p.url, handshake))
-	p.standby.awaitWhile(run, "the request", func() bool {
-		files, _ := filepath.Glob(p.url + "/*/.handshake/*/request")
-		return len(files) > 0
-	})
+	p.standby.awaitWhile(run, "the request", func() bool { return count("request") > requests })
 	must(t, run.Process.Signal(syscall.SIGSTOP))
-	p.writers[p.primary] = p.primary.followInto(p.url)
-	p.awaitStep(p.writers[p.primary], "offer")
+	// It may pause writes before its log advances, which followInto would wait for.
+	p.writers[p.primary] = p.primary.launch(p.primary.command("backup", "follow", p.url, "--rate-limit=0", "--interval=50ms"))
+	p.standby.awaitWhile(p.writers[p.primary], "the offer", func() bool { return count("*.offer") > offers })
 	return func() string {
 		must(t, run.Process.Signal(syscall.SIGCONT))
 		return run.output()
@@ -281,6 +284,63 @@ func TestAnOfferThatPDHasForgottenIsCancelled(t *testing.T) {
 			second.refuses("is a standby", "txn", "put", "a", "3")
 		})
 	}
+}
+
+// lagPD returns a function that forces PD from a member which has seen nothing since this call.
+func (s *site) lagPD() (force func()) {
+	pd := s.PDs[0]
+	stale := pd.DataDir() + ".stale"
+	pd.Kill()
+	must(s.t, os.CopyFS(stale, os.DirFS(pd.DataDir())))
+	must(s.t, s.StartStopped(s.ctx))
+	return func() {
+		pd.Kill()
+		must(s.t, os.RemoveAll(pd.DataDir()))
+		must(s.t, os.Rename(stale, pd.DataDir()))
+		pd.AddFlags("--force-new-cluster")
+		must(s.t, s.StartStopped(s.ctx))
+	}
+}
+
+func TestAPDThatHasMissedAPromotionAndTheNextOffer(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	force := second.lagPD()
+	p.switchOver()
+	p.catchUp()
+	resume := p.stallAtOffer()
+	p.writers[second].kill()
+	force()
+	second.refuses("only if the primary is lost", "standby", "follow", url)
+	second.refuses("its PD has data from before that", "backup", "follow", url)
+	second.ctl("restore", "--abort", "--keep-data")
+	second.ctl("txn", "put", "a", "2")
+	contains(t, resume(), "still a standby")
+	first.refuses("read", "txn", "put", "a", "3")
+}
+
+func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first := single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, single(t, allow(url)+quickFeed))
+	resume := p.stallAtOffer()
+	p.writers[first].kill()
+	force := first.lagPD()
+	contains(t, resume(), "The cluster takes writes")
+	p.primary, p.standby = p.standby, p.primary
+	p.writers[first] = first.launch(first.command("backup", "follow", url, "--rate-limit=0", "--interval=50ms"))
+	p.catchUp()
+	p.switchOver()
+	p.writers[first].kill()
+	force()
+	first.awaitLog(first.followInto(url))
+	first.ctl("txn", "put", "a", "2")
+	require.NotContains(t, first.ctl("cluster"), "writes are paused")
 }
 
 func TestAReloadedPrimaryKeepsNothingOfItsFormerRole(t *testing.T) {
