@@ -134,6 +134,10 @@ absl::Status BackupWriter::AddLateChanges() {
     if (change.deletion)
       backup_.last_deletion_ts = std::max(backup_.last_deletion_ts, change.end_ts);
   }
+  // The parent may have seen a deletion's provisional end.  A failover that abandons the parent for
+  // that must abandon this backup too, or the new primary would continue a broken chain.
+  if (parent_ != nullptr && parent_->last_deletion_ts > backup_.ts)
+    backup_.last_deletion_ts = std::max(backup_.last_deletion_ts, parent_->last_deletion_ts);
   return absl::OkStatus();
 }
 
