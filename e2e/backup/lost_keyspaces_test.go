@@ -257,13 +257,24 @@ func TestANewStandbyMayHaveOnlyThePrimarysKeyspaces(t *testing.T) {
 	}
 }
 
-func TestAPrimaryChangesNoKeyspacesWhileItHandsOver(t *testing.T) {
+func TestAPrimaryChangesNoSettingsWhileItHandsOver(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
 	p := newPair(url, withKeyspaces(t, url, "old"), withKeyspaces(t, url))
 	resume := p.stallAtOffer()
 	for _, change := range []string{"create late", "disable old", "delete old --yes --grace=0s"} {
 		p.primary.refuses("a switchover is under way", strings.Fields("keyspace "+change)...)
+	}
+	for route, body := range map[string]string{
+		groupRoute:                     `{"name": "late", "mode": 1, "r_u_settings": {"r_u": {"settings": {"fill_rate": 9}}}}`,
+		"/pd/api/v1/config/rule":       `{"group_id": "g", "id": "late", "role": "voter", "count": 1, "override": true}`,
+		"/pd/api/v1/config/rule_group": `{"id": "late", "index": 1}`,
+		"/pd/api/v1/config":            `{"gc.lifetime": "7h"}`,
+		"/pd/api/v1/gc/lifetime":       `{"keyspace": "old", "lifetime": "7h"}`,
+		"/pd/api/v1/config/region-label/rule": `{"id": "late", "labels": [{"key": "k", "value": "v"}], "rule_type": "key-range",
+			"data": [{"start_key": "", "end_key": ""}]}`,
+	} {
+		require.ErrorContains(t, p.primary.Admin("POST", route, body, nil), "a switchover is under way", route)
 	}
 	contains(t, resume(), "The cluster takes writes")
 	p.primary, p.standby = p.standby, p.primary

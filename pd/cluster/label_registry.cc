@@ -1,11 +1,14 @@
 #include "pd/cluster/label_registry.h"
 
+#include "pd/cluster/handover.h"
+
 namespace tikv::pd {
 
 void LabelRegistry::Patch(std::vector<RegionLabelRule> sets,
                           const std::vector<std::string>& deletes, Callback<absl::Status> done) {
   leader_->Change(
       [&](const LockedState& state, MetaOps* ops) -> absl::Status {
+        RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
         ASSIGN_OR_RETURN(const auto changed, labels_.Patch(std::move(sets), deletes));
         for (const std::string& id : changed) {
           const RegionLabelRule* rule = labels_.Find(id);

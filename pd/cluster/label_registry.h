@@ -13,8 +13,8 @@ class LabelRegistry {
  public:
   LabelRegistry(Leadership* leader, Checkers* checkers) : leader_(leader), checkers_(checkers) {}
 
-  // See LabelTable::Patch.  A patch of more than 64 rules takes several transactions, so a failover
-  // before the answer may keep only a part of it.
+  // See LabelTable::Patch and CheckNotHandingOver.  A patch of more than 64 rules takes several
+  // transactions, so a failover before the answer may keep only a part of it.
   void Patch(std::vector<RegionLabelRule> sets, const std::vector<std::string>& deletes,
              Callback<absl::Status> done);
 

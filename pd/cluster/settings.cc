@@ -1,5 +1,6 @@
 #include "pd/cluster/settings.h"
 
+#include "pd/cluster/handover.h"
 #include "pd/core/json.h"
 
 namespace tikv::pd {
@@ -18,6 +19,7 @@ absl::Status Settings::SetTemporary(const Config::Json& items, int64_t until_ms,
 void Settings::ChangeRulesAndReplicas(RuleEdit edit, Callback<absl::Status> done) {
   leader_->Change(
       [&](const LockedState& state, MetaOps* ops) -> absl::Status {
+        RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
         ASSIGN_OR_RETURN(const RuleRegistry::Applied applied, rules_->Apply(state, edit));
         if (const std::optional<uint64_t> replicas = applied.default_replicas) {
           const auto set = [&](Config& c) { return c.Update({{"max-replicas", *replicas}}); };
@@ -33,6 +35,11 @@ void Settings::ChangeRulesAndReplicas(RuleEdit edit, Callback<absl::Status> done
 absl::Status Settings::Apply(const LockedState& state, Edit edit, MetaOps* ops) {
   Config next = config_;
   RETURN_IF_ERROR(edit(next));
+  // A standby takes over the GC lifetime, and the rules that follow the replication settings.
+  for (const char* section : {"gc", "replication"}) {
+    if (next.Section(section) != config_.Section(section))
+      RETURN_IF_ERROR(CheckNotHandingOver(leader_->host().meta));
+  }
   ASSIGN_OR_RETURN(const RuleTable::GroupIds groups, rules_->Follow(state, next.replication()));
   checkers_->Hurry(state);
   for (const char* section : {"replication", "label-property"}) {

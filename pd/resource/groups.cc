@@ -5,6 +5,7 @@
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "pd/cluster/cluster.h"
+#include "pd/cluster/handover.h"
 
 namespace tikv::pd {
 namespace {
@@ -12,6 +13,8 @@ namespace {
 void CommitGroupChange(Cluster* cluster, absl::StatusOr<meta::Txn> txn,
                        Callback<absl::Status> done) {
   if (!txn.ok() || txn->then.empty()) return std::move(done)(txn.status());
+  if (absl::Status s = CheckNotHandingOver(cluster->host().meta); !s.ok())
+    return std::move(done)(std::move(s));
   cluster->host().meta->Commit(
       *std::move(txn), [done = std::move(done)](absl::StatusOr<meta::TxnResult> result) mutable {
         if (!result.ok() || result->succeeded) return std::move(done)(result.status());

@@ -7,6 +7,7 @@
 
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
+#include "pd/cluster/handover.h"
 #include "pd/core/duration.h"
 #include "pd/gc/policy.h"
 #include "pd/service/http/api.h"
@@ -170,6 +171,7 @@ void SetGcLifetime(Api& api, const CallPtr& call) {
   const std::string& lifetime = fields->at("lifetime");
   if (lifetime.empty()) return call->Message("field \"lifetime\" is missing", 400);
   Callback<absl::Status> done = call->Then("The GC lifetime is updated.", 400);
+  if (const absl::Status s = CheckNotHandingOver(&api.meta()); !s.ok()) return std::move(done)(s);
   if (fields->at("keyspace").empty()) {
     return api.cluster().settings().Change(
         [&](Config& c) {

@@ -2,6 +2,7 @@
 #include <re2/re2.h>
 
 #include "lib/base/status.h"
+#include "pd/cluster/handover.h"
 #include "pd/core/json.h"
 #include "pd/service/http/api.h"
 
@@ -9,6 +10,8 @@ namespace tikv::pd {
 namespace {
 
 void EditRules(Api& api, const CallPtr& call, const char* success, RuleEdit edit) {
+  if (const absl::Status s = CheckNotHandingOver(&api.meta()); !s.ok())
+    return call->Then(success)(s);
   api.cluster().rules().Change(edit, call->Then(success));
 }
 
