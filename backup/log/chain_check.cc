@@ -33,7 +33,7 @@ absl::Status ChainCheck::Walk(Manifest* link) {
     absl::Status present = repository_.CheckPresent(*link);
     if (absl::IsDataLoss(present) || absl::IsUnavailable(present)) return present;
     if (!link->incremental()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(*link, repository_.catalog().Read(link->cluster_id, link->ParentId()));
+    ASSIGN_OR_RETURN(*link, repository_.catalog().ReadLink(link->cluster_id, link->ParentId()));
   }
   return Aborted("the run is ending");
 }

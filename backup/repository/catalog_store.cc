@@ -162,6 +162,16 @@ absl::StatusOr<Manifest> CatalogStore::Read(uint64_t cluster_id, const BackupId&
   return DataLoss("backup {} is missing or damaged", id.name);
 }
 
+absl::StatusOr<Manifest> CatalogStore::ReadLink(uint64_t cluster_id, const BackupId& id) {
+  ASSIGN_OR_RETURN(Manifest link, Read(cluster_id, id));
+  // Any other is abandoned only together with its increments.
+  if (link.last_deletion_ts <= link.ts) return link;
+  ASSIGN_OR_RETURN(const Succession succession, ReadSuccession(cluster_id));
+  if (succession.Includes(link)) return link;
+  return DataLoss("backup {} ran during a range deletion, and a failover has abandoned it",
+                  id.name);
+}
+
 absl::StatusOr<std::vector<BackupId>> CatalogStore::Announced(uint64_t cluster_id,
                                                               const std::string& kind) {
   const auto text = store_.Get(LatestPath(cluster_id, kind), kMaxManifestBytes);
@@ -241,7 +251,7 @@ absl::Status CatalogStore::CheckChainStands(const Manifest& last) {
     if (!backup.ok() || backup->BaseId() == base) return DataLoss("backup {} is damaged", id.name);
   }
   // Release 0.1.0 has not named the full backup.
-  return last.incremental() && !base.name.empty() ? Read(last.cluster_id, base).status()
+  return last.incremental() && !base.name.empty() ? ReadLink(last.cluster_id, base).status()
                                                   : absl::OkStatus();
 }
 

@@ -38,6 +38,8 @@ class CatalogStore {
   absl::StatusOr<Catalog> Load(uint64_t cluster_id, const std::string& name);
   // DataLoss unless it is complete.
   absl::StatusOr<Manifest> Read(uint64_t cluster_id, const BackupId& id);
+  // For a backup that a later one builds on.  Also DataLoss if a failover has abandoned it.
+  absl::StatusOr<Manifest> ReadLink(uint64_t cluster_id, const BackupId& id);
 
   // The complete backup of each Manifest::Kind that was announced last.  If that is unknown or
   // gone, this falls back on the whole catalog.

@@ -84,6 +84,7 @@ class Handshake {
  private:
   std::string Folder() const;
   std::string PathOf(const std::string& id, const char* step) const;
+  // `step` is the extension of a file that an attempt must have, as in PathOf.
   absl::StatusOr<std::vector<std::string>> AttemptsWith(std::string_view step);
   absl::StatusOr<bool> CancelEach(std::string_view step, std::string_view reason);
   absl::StatusOr<bool> Exists(const std::string& path);

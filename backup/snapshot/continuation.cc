@@ -32,7 +32,7 @@ absl::StatusOr<BackupId> CheckAncestors(Repository* repository, const Manifest& 
 }
 
 absl::StatusOr<Manifest> ReadAncestor(Repository* repository, uint64_t folder, const BackupId& id) {
-  absl::StatusOr<Manifest> ancestor = repository->catalog().Read(folder, id);
+  absl::StatusOr<Manifest> ancestor = repository->catalog().ReadLink(folder, id);
   RETURN_IF_ERROR(ancestor.ok() ? CheckAncestor(repository, *ancestor)
                                 : AsEndOfChain(ancestor.status()));
   return ancestor;
