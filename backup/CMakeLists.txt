@@ -10,9 +10,9 @@ tikv_library(NAME backup COLD PCH proto
           settings/settings.cc snapshot/backup_writer.cc snapshot/continuation.cc snapshot/create.cc
           restore/file_loader.cc restore/restore.cc restore/restore_plan.cc restore/restorer.cc
           restore/row_loader.cc restore/version_sender.cc log/chain_check.cc
-          log/demotion.cc log/demotion_state.cc log/follow.cc log/handover.cc log/log_lineage.cc log/log_upkeep.cc
-          log/piece_builder.cc migration/migrate.cc migration/repair.cc standby/promotion.cc standby/standby.cc
-          standby/standby_applier.cc standby/standby_run.cc standby/standby_step.cc standby/unlogged_data.cc
+          log/demotion.cc log/demotion_state.cc log/follow.cc log/forgotten_role.cc log/handover.cc
+          log/log_lineage.cc log/log_upkeep.cc log/piece_builder.cc migration/migrate.cc migration/repair.cc
+          standby/promotion.cc standby/standby.cc standby/standby_applier.cc standby/standby_run.cc standby/standby_step.cc standby/unlogged_data.cc
   DEPS client client_admin lib_build_info lib_config lib_objstore)
 target_link_libraries(backup PRIVATE LibLZMA::LibLZMA zstd)
 tikv_test(NAME backup_test PCH proto

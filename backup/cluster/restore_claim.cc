@@ -1,5 +1,8 @@
 #include "backup/cluster/restore_claim.h"
 
+#include <functional>
+
+#include "backup/cluster/history.h"
 #include "backup/repository/details.h"
 #include "backup/repository/manifest.h"
 #include "lib/base/check.h"
@@ -127,11 +130,11 @@ absl::Status RestoreClaim::CheckHistory() {
   if (history == state_.history) return absl::OkStatus();
   if (state_.standby)
     return FailedPrecondition(
-        "there was a recovery since the {} began, so its state is unknown. Run `backup follow` "
-        "here, which fails with advice if this cluster is the primary by now. Otherwise make a new "
-        "standby from an empty cluster; only if the primary is lost, open this one with `restore "
-        "--abort --keep-data`",
-        state_.job);
+        "there was a recovery since this cluster became a standby, so its state is unknown. If it "
+        "has been promoted since, `backup follow` on it fails with advice on that. Otherwise make "
+        "a "
+        "new standby from an empty cluster; only if the primary is lost, open this one with "
+        "`restore --abort --keep-data`");
   return FailedPrecondition(
       "there was a recovery since the {} began, so its state is unknown: give it up with `restore "
       "--abort --keep-data`",
@@ -148,8 +151,15 @@ absl::Status RestoreClaim::TakeOver(std::map<std::string_view, std::string> also
   ASSIGN_OR_RETURN(const RestoreClaim latest, Read(cluster_, scope_));
   if (latest.state_.token == state_.token) return fenced;
   // This run has stalled, and may have fenced a region after the other one was done with it.
-  if (latest.state_.sealed() || (!latest.state_.standby && !latest.CanResume(state_)))
-    RETURN_IF_ERROR(Lift());
+  if (!latest.state_.sealed() && (latest.state_.standby || latest.CanResume(state_)))
+    return TakenOver();
+  // But after a recovery, an older record may only mean that PD has forgotten this job.
+  ASSIGN_OR_RETURN(const std::string history, cluster_->items().Read(protocol::kHistoryItem));
+  const auto rank = std::bind_front(protocol::FenceToken, protocol::FenceKind::kStandby);
+  const bool is_forgotten = history != state_.history &&
+                            IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id) &&
+                            rank(latest.state_.token) < rank(state_.token);
+  if (!is_forgotten) RETURN_IF_ERROR(Lift());
   return TakenOver();
 }
 

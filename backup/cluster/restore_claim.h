@@ -43,6 +43,8 @@ class RestoreClaim {
   absl::Status CommitEtcd(const etcdserverpb::TxnRequest& txn) const;
   // FailedPrecondition if there was a recovery since the job began.
   absl::Status CheckHistory();
+  // Takes the job over, and keeps clients out even if PD has missed that they were let in.
+  absl::Status FenceAgain() { return TakeOver(); }
   // Lets clients in, and begins that epoch unless it is "".
   absl::Status Finish(const std::string& new_epoch = "");
   // Gives up an unfinished job, and lets clients in.  `clear` first deletes the destination with

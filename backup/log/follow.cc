@@ -1,6 +1,7 @@
 #include "backup/log/follow.h"
 
 #include "backup/cluster/source_checks.h"
+#include "backup/log/forgotten_role.h"
 #include "backup/log/handover.h"
 #include "backup/log/log_lineage.h"
 #include "backup/log/log_upkeep.h"
@@ -135,6 +136,7 @@ class LogWriter {
   }
 
   absl::Status BeginWithBackup() {
+    RETURN_IF_ERROR(CheckNotForgottenStandby(&cluster_, &repository_, tenure_));
     ASSIGN_OR_RETURN(const Manifest backup,
                      CreateOrResume(fmt::format("log-start-{}", position_), &cluster_, &repository_,
                                     options_.backup, &progress_));

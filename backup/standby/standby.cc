@@ -1,6 +1,7 @@
 #include "backup/standby/standby.h"
 
 #include "backup/log/demotion.h"
+#include "backup/log/forgotten_role.h"
 #include "backup/repository/catalog_choice.h"
 #include "backup/restore/restore.h"
 #include "backup/standby/standby_run.h"
@@ -236,17 +237,29 @@ class Follower {
   uint64_t upkeep_position_ = 0;
 };
 
+// A bucket that is away for a moment must not end a wait.
+absl::Status CheckPromotionIfPossible(ClusterLink* cluster, Repository* repository) {
+  const absl::Status checked = CheckRemembersPromotion(cluster, repository);
+  return absl::IsFailedPrecondition(checked) ? checked : absl::OkStatus();
+}
+
 // Returns false once the cluster has stopped being this standby, and true once a former primary has
 // been behind the log for `patience` without moving.
 absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repository,
                                      RestoreState last, Duration patience) {
-  for (MonotonicTime moved = cluster->clock().Now();; cluster->threads().Sleep(kPollInterval)) {
+  constexpr Duration kCheckInterval = std::chrono::seconds(5);
+  MonotonicTime checked = cluster->clock().Now();
+  for (MonotonicTime moved = checked;; cluster->threads().Sleep(kPollInterval)) {
     absl::StatusOr<RestoreClaim> claim = StandbyRun::ReadClaim(cluster);
     if (StandbyRun::MayPass(claim.status())) continue;
     RETURN_IF_ERROR(claim.status());
     const RestoreState& state = claim->state();
     if (!state.unfinished() || state.aborted() || state.ts != last.ts) return false;
     if (std::exchange(last, state).Encode() != state.Encode()) moved = cluster->clock().Now();
+    if (cluster->clock().Now() - std::max(moved, checked) >= kCheckInterval) {
+      RETURN_IF_ERROR(CheckPromotionIfPossible(cluster, repository));
+      checked = cluster->clock().Now();
+    }
     if (!WasPrimary(state) || cluster->clock().Now() - moved < patience) continue;
     const uint64_t position = claim->standby().position;
     const absl::StatusOr<LogIndex> log = repository->catalog().LoadLog(state.source, position);
@@ -255,36 +268,11 @@ absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repositor
   }
 }
 
-// Only a cluster that has finished its promotion writes the log.
-absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository,
-                                     const RestoreState& state) {
-  ASSIGN_OR_RETURN(const Succession succession, repository->catalog().ReadSuccession(state.source));
-  if (succession.promotions.empty() || succession.promotions.back().successor != cluster->id())
-    return absl::OkStatus();
-  ASSIGN_OR_RETURN(const LogIndex index,
-                   repository->catalog().LoadLog(state.source, succession.promotions.back().ts));
-  ASSIGN_OR_RETURN(RestoreClaim now, StandbyRun::ReadClaim(cluster));
-  if (!index.HasGeneration(succession.promotions.size()) || !now.state().follows())
-    return absl::OkStatus();
-  // PD may have forgotten a later offer too, which would lack the writes after the opening.
-  ASSIGN_OR_RETURN(const bool is_still_primary,
-                   Handshake(repository, state.source, succession.promotions.size())
-                       .CancelAll("the primary has lost track of its offer"));
-  if (!is_still_primary) return absl::OkStatus();
-  return FailedPrecondition(
-      "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
-      "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
-      "clients away, and promote another standby");
-}
-
 // A former primary is this process's to keep up, unless another run does it.  Any other standby has
 // a run of its own.
 absl::Status AwaitPromotion(ClusterLink* cluster, Repository* repository, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
-  // A bucket that is away for a moment must not end the wait.
-  if (absl::Status checked = CheckRemembersPromotion(cluster, repository, claim.state());
-      absl::IsFailedPrecondition(checked))
-    return checked;
+  RETURN_IF_ERROR(CheckPromotionIfPossible(cluster, repository));
   progress->Note("the cluster is a standby; it will write the log once it is promoted");
   // The other run may only be slow, so it gets more time after each takeover.
   for (Duration patience = std::chrono::seconds(30);; patience *= 2) {

@@ -192,6 +192,12 @@ func TestARebuiltPDReportsOtherFencesThatItHasForgotten(t *testing.T) {
 		s.loseAndRebuildPD()
 		s.await("the warning", func() bool { return strings.Contains(s.ctl("cluster"), warning) })
 	}
+	standby.refuses("is a standby, and its PD has forgotten that", "backup", "follow", url)
+	backups, _ := filepath.Glob(filepath.Join(url, standby.clusterID(), "*", "manifest.json"))
+	require.Empty(t, backups)
+	standby.ctl("restore", "--abort", "--keep-data")
+	standby.ctl("txn", "put", "a", "1")
+
 	// A forced PD may have the record of an earlier restore.
 	_, err := target.etcd().Put(target.ctx, "/global/config/tikv-backup/partial-restore", `{"job": "earlier", "finished": true}`)
 	must(t, err)
@@ -243,6 +249,9 @@ func TestCancellingOnAnotherStandbyNamesOnlyALastingPrimary(t *testing.T) {
 	p.catchUp()
 	p.switchOver()
 	contains(t, cancel(url), "The primary is cluster "+second.clusterID())
+	var named struct{ Primary string }
+	other.decode(&named, "standby", "switchover", url, "--cancel")
+	require.Equal(t, second.clusterID(), named.Primary)
 	require.NotContains(t, cancel(t.TempDir()), "The primary is")
 }
 
@@ -320,6 +329,49 @@ func TestAPDThatHasMissedAPromotionAndTheNextOffer(t *testing.T) {
 	second.ctl("txn", "put", "a", "2")
 	contains(t, resume(), "still a standby")
 	first.refuses("read", "txn", "put", "a", "3")
+}
+
+func TestAPDThatHasMissedAPromotionWithoutALog(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	force := second.lagPD()
+	p.writers[second].kill()
+	second.ctl("standby", "switchover", url, handshake)
+	force()
+	second.refuses("may have been interrupted", "backup", "follow", url)
+	second.ctl("restore", "--abort", "--keep-data")
+	second.ctl("txn", "put", "a", "2")
+
+	// Once it has been replaced, the same command opens it again.
+	writer := second.followInto(url)
+	p.writers[first].kill()
+	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(writer))
+	writer.kill()
+	second.isReplacedBy(first, url)
+	second.ctl("restore", "--abort", "--keep-data")
+	second.ctl("txn", "put", "a", "3")
+}
+
+func TestAReplacedPrimaryIsClosedAlthoughItsPDTakesItForAStandby(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	p := newPair(url, first, second)
+	force := second.lagPD()
+	p.switchOver()
+	p.catchUp()
+	p.writers[second].kill()
+	force()
+	second.ctl("txn", "put", "a", "2")
+	first.ctl("standby", "promote", url, "--accept-loss")
+	second.refuses("a standby has replaced it", "backup", "follow", url)
+	require.Error(t, second.command("txn", "put", "a", "3").Run())
+	second.ctl("restore", "--abort", "--keep-data")
+	contains(t, second.pairs(), "a 2")
 }
 
 func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {

@@ -132,6 +132,7 @@ var basicGroups = []Group{{
 		sim("seeds", "--from 1 --count 30", Alone),
 		sim("disasters", "--disaster --from 1 --count 9", Alone),
 		sim("drills", "--drill --from 1 --count 30", Alone),
+		sim("forced_pd", "--drill --disaster --from 1 --count 15", Alone),
 		sim("beyond_tolerance", "--beyond-tolerance --from 1 --count 4", Alone),
 		sim("twice", "--twice --from 1 --count 4", Alone),
 		{Name: "canary", Command: `"$BIN/sim-mutants" --seeds 200 "raft: votes for a shorter log"`, Load: Alone},

@@ -41,6 +41,7 @@ func longGroups() []Group {
 			sim("seeds", "--count 200", Alone),
 			sim("disasters", "--disaster --count 100", Alone),
 			sim("drills", "--drill --count 200", Alone),
+			sim("forced_pd", "--drill --disaster --count 100", Alone),
 			sim("beyond_tolerance", "--beyond-tolerance --count 20", Alone),
 			differential(1000), differential(2000),
 		},

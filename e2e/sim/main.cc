@@ -76,7 +76,7 @@ struct Arguments {
 
   Api Workloads() const { return api.empty() ? Api::kAny : api == "raw" ? Api::kRaw : Api::kTxn; }
   Plan Draw(uint64_t of) const {
-    if (drill) return DrawDrill(of);
+    if (drill) return DrawDrill(of, disaster);
     return disaster ? DrawDisaster(of) : DrawPlan(of, beyond_tolerance, Workloads());
   }
 };
@@ -99,12 +99,13 @@ void Describe(CLI::App* app, Arguments* a) {
   app->add_flag("--twice", a->twice, "run `count` seeds in two processes each, compare digests");
   app->add_flag("--beyond-tolerance", a->beyond_tolerance,
                 "destroy more than a cluster can survive, and demand that nothing wrong is said");
-  app->add_flag("--disaster", a->disaster,
-                "end each storm by losing PD or most stores, and recover")
+  app->add_flag(
+         "--disaster", a->disaster,
+         "end each storm by losing PD or most stores, and recover; in a drill, force a stale PD")
       ->excludes("--api", "--beyond-tolerance", "--twice");
   app->add_flag("--drill", a->drill,
                 "back up, restore, follow and promote, with several clusters and a bucket")
-      ->excludes("--api", "--beyond-tolerance", "--twice", "--disaster");
+      ->excludes("--api", "--beyond-tolerance", "--twice");
 }
 
 // Nobody runs a seed a second for ever: the seconds since 1970 have not been tried.

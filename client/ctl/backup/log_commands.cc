@@ -73,7 +73,7 @@ absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCo
 }
 
 absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCommand&) {
-  if (!common.json()) WarnIfIncomplete(common);
+  WarnIfIncomplete(common);
   ASSIGN_OR_RETURN(const nlohmann::json log,
                    ReadPosition(common, "log", "the cluster has no continuous backup"));
   if (common.json()) return Indented(log);

@@ -1,9 +1,8 @@
 // tikv-ctl restore and migrate.
 #include <fmt/format.h>
 
-#include "backup/cluster/history.h"
-#include "backup/cluster/regions.h"
 #include "backup/log/demotion.h"
+#include "backup/log/forgotten_role.h"
 #include "backup/migration/migrate.h"
 #include "backup/restore/restore.h"
 #include "backup/settings/access_restorer.h"
@@ -104,6 +103,10 @@ absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
   }
   if (state.standby) RETURN_IF_ERROR(Demotion::Forget(cluster));
   RETURN_IF_ERROR(claim->Abort(clear));
+  // The job may have been given up long ago, and the cluster have been a primary since.
+  if (state.phase == RestorePhase::kAborted && !claim->partial() && command.keep_data &&
+      cluster->is_current())
+    RETURN_IF_ERROR(LiftAllFences(cluster));
   if (json) return Indented({{"aborted", state.job}, {"incomplete", written && !clear}});
   return fmt::format("Gave up the {}.{}\n", state.job,
                      written && !clear ? " Clients now see its incomplete data." : "");
@@ -111,7 +114,6 @@ absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
 
 absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupCommand& command,
                                          bool json) {
-  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
   for (const Scope scope : {Scope::kPartial, Scope::kWhole}) {
     ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, scope));
     if (claim.state().unfinished()) return AbortJob(cluster, &claim, command, json);
@@ -120,10 +122,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
-  RETURN_IF_ERROR(Demotion(cluster, nullptr).Override());
-  constexpr auto kKind = protocol::FenceKind::kRestore;
-  RETURN_IF_ERROR(LiftFence(cluster, {}, {kKind, protocol::FenceToken(kKind, now)}));
-  cluster->ReleaseGc(kRestoreGcHolder);
+  RETURN_IF_ERROR(LiftAllFences(cluster));
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
 
@@ -237,39 +236,28 @@ std::string MigrationText(const MigrationResult& result, bool finished, const st
   return text + "Run this again to catch up. To switch over, stop the writers and add --finish.\n";
 }
 
-// The regions keep their fences when PD loses its record of why they have them.
-absl::StatusOr<std::string> ForgottenFenceWarning(ClusterLink* cluster) {
-  using enum protocol::FenceKind;
-  // Only some regions may have one.  But a large cluster takes seconds to list, so without a
-  // recovery, the first region stands for all.
-  ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(cluster));
-  const bool was_recovered = IsRecovery(epoch.id);
-  KeyRange range;
-  if (!was_recovered) range.end.push_back('\0');
-  ASSIGN_OR_RETURN(const std::set<protocol::FenceKind> fences, FencesIn(cluster, range));
-  // Read after the fences, since a switchover or a restore may just have begun.
-  ASSIGN_OR_RETURN(const DemotionState demotion, Demotion::Read(cluster));
-  ASSIGN_OR_RETURN(RestoreClaim whole, RestoreClaim::Read(cluster, Scope::kWhole));
-  ASSIGN_OR_RETURN(RestoreClaim partial, RestoreClaim::Read(cluster, Scope::kPartial));
-  if (demotion.phase != DemotionPhase::kNone || whole.state().fenced()) return "";
-  if (fences.contains(kReadOnly))
-    return fmt::format(
-        "this cluster is read-only for a switchover or failover that its PD has forgotten. Stop "
-        "any `standby promote`, and run `standby switchover --cancel` on a standby. Only if that "
-        "says \"The primary is cluster {}\", open this cluster with `restore --abort --keep-data`",
-        cluster->id());
-  // PD hears a moment late that a fence was lifted.
-  if (!was_recovered || whole.state().unfinished()) return "";
-  if (fences.empty())
-    return "PD has not heard from any region since its recovery, so it cannot tell whether they "
-           "serve; run this again in a moment";
-  if (fences.contains(kStandby))
-    return "this cluster serves nothing, because it is a standby and its PD has forgotten that: "
-           "make a new standby from an empty cluster";
-  if (fences.contains(kRestore) && !partial.state().unfinished())
-    return "some ranges are closed for a restore that this cluster's PD has forgotten. `restore "
-           "--abort "
-           "--keep-data` opens them, but their data may be incomplete";
+std::string WarningOf(ForgottenFence fence, uint64_t cluster_id) {
+  switch (fence) {
+    case ForgottenFence::kNone:
+      break;
+    case ForgottenFence::kUnknown:
+      return "PD has not heard from any region since its recovery, so it cannot tell whether they "
+             "serve; run this again in a moment";
+    case ForgottenFence::kReadOnly:
+      return fmt::format(
+          "this cluster is read-only for a switchover or failover that its PD has forgotten. Stop "
+          "any `standby promote`, and run `standby switchover --cancel` on a standby. Only if that "
+          "says \"The primary is cluster {}\", open this cluster with `restore --abort "
+          "--keep-data`",
+          cluster_id);
+    case ForgottenFence::kStandby:
+      return "this cluster serves nothing, because it is a standby and its PD has forgotten that: "
+             "run `backup follow` on it, which says whether it has been promoted. If not, make a "
+             "new standby from an empty cluster";
+    case ForgottenFence::kRestore:
+      return "some ranges are closed for a restore that this cluster's PD has forgotten. "
+             "`restore --abort --keep-data` opens them, but their data may be incomplete";
+  }
   return "";
 }
 
@@ -283,8 +271,9 @@ void WarnIfIncomplete(const Common& common) {
     fmt::print(stderr,
                "warning: writes are paused for a switchover, which needs `tikv-ctl backup follow` "
                "to run; if that hangs, start another\n");
-  if (const std::string warning = ForgottenFenceWarning(&cluster).value_or(""); !warning.empty())
-    fmt::print(stderr, "warning: {}\n", warning);
+  if (const auto fence = FindForgottenFence(&cluster);
+      fence.ok() && *fence != ForgottenFence::kNone)
+    fmt::print(stderr, "warning: {}\n", WarningOf(*fence, cluster.id()));
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;

@@ -87,7 +87,9 @@ struct BackupVerb {
     app->add_option("--max-pause", c->max_pause,
                     "The primary takes writes again rather than pause for longer")
         ->capture_default_str();
-    app->add_flag("--cancel", c->cancel, "Give up an interrupted promotion, and stay a standby");
+    app->add_flag("--cancel", c->cancel,
+                  "Give up an interrupted promotion, and stay a standby; also cancels the "
+                  "switchovers of other standbys");
   }
 
   void AddSource() const {

@@ -20,6 +20,6 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance = false, Api api = Api::kAny)
 Plan DrawDisaster(uint64_t seed);
 
 // Only the options: a drill draws its faults as it goes.
-Plan DrawDrill(uint64_t seed);
+Plan DrawDrill(uint64_t seed, bool forces_pd = false);
 
 }  // namespace tikv::sim

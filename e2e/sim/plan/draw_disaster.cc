@@ -42,11 +42,11 @@ Plan DrawDisaster(uint64_t seed) {
   return plan;
 }
 
-Plan DrawDrill(uint64_t seed) {
+Plan DrawDrill(uint64_t seed, bool forces_pd) {
   Random random(seed, "plan");
   Plan plan{.seed = seed};
   Options& o = plan.options;
-  o.disaster = Disaster::kDrill;
+  o.disaster = forces_pd ? Disaster::kForcedPd : Disaster::kDrill;
   o.stores = o.replicas = random.OneIn(4) ? 3 : 1;
   o.tick = std::chrono::milliseconds(200);
   o.merge_keys = random.OneIn(3) ? 100 : 0;

@@ -12,7 +12,8 @@ namespace {
 
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 3> kPolicies = {"uniform", "priorities", "fifo"};
-constexpr std::array<std::string_view, 4> kDisasters = {"none", "lost-pd", "lost-stores", "drill"};
+constexpr std::array<std::string_view, 5> kDisasters = {"none", "lost-pd", "lost-stores", "drill",
+                                                        "forced-pd"};
 constexpr std::array<std::string_view, 13> kLoads = {
     "register", "append",      "set",       "counter",    "scan",       "timestamps", "safe-points",
     "bank",     "list-append", "long-fork", "write-skew", "lock-storm", "mixed"};

@@ -27,6 +27,7 @@ enum class Disaster {
   kLostPd,      // All members lose their disks.
   kLostStores,  // Most stores are gone for good.
   kDrill,       // Another kind of run, with several clusters and a bucket (world/backup).
+  kForcedPd,    // A drill in which one cluster's PD is forced from a member that has fallen behind.
 };
 
 // The cluster and its machines.  What is random in a run comes from streams named after the

@@ -511,8 +511,9 @@ class Run {
 }  // namespace
 
 RunReport RunPlan(const Plan& plan, const RunListener& listener) {
-  return plan.options.disaster == Disaster::kDrill ? RunDrill(plan, listener)
-                                                   : Run(plan, listener).Go();
+  const Disaster disaster = plan.options.disaster;
+  return disaster == Disaster::kDrill || disaster == Disaster::kForcedPd ? RunDrill(plan, listener)
+                                                                         : Run(plan, listener).Go();
 }
 
 }  // namespace tikv::sim

@@ -201,7 +201,8 @@ absl::Status Applications::Watch(Program& program) {
     if (absl::IsOutOfRange(status) ||
         Message(status).find("another history") != std::string::npos) {
       const auto promotions = succession().promotions;
-      if (!absl::IsOutOfRange(status) && std::ranges::all_of(promotions, &client::Promotion::clean))
+      if (!absl::IsOutOfRange(status) && !world_.forces_pd() &&
+          std::ranges::all_of(promotions, &client::Promotion::clean))
         world_.Violate("I59", "a watch cannot go on after a switchover");
       watch_ = {};
       watched_heads_.clear();

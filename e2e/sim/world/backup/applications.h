@@ -59,7 +59,7 @@ class Applications {
   const std::unique_ptr<client::Repository> bucket_ = world_.OpenRepository(nullptr);
   const bool writes_raw_ = world_.random.OneIn(3);
   bool deletes_ranges_ = world_.random.OneIn(3);
-  const bool changes_settings_ = world_.random.OneIn(2);
+  const bool changes_settings_ = world_.random.OneIn(2) && !world_.forces_pd();
   PdSettings settings_{&world_};
   Lanes lanes_;
   std::vector<Snapshot> snapshots_;

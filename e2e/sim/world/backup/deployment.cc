@@ -63,7 +63,7 @@ Program& Deployment::Follow(Site& site) {
 }
 
 bool Deployment::HasExcuse() {
-  return world_.report.counts["broken chains"] > 0 ||
+  return world_.report.counts["broken chains"] > 0 || forced_ != nullptr ||
          !std::ranges::all_of(applications_.succession().promotions, &client::Promotion::clean);
 }
 
@@ -83,9 +83,11 @@ Program& Deployment::Promote(Site& site, client::PromotionMode mode) {
       });
 }
 
-Program& Deployment::CancelPromotion(Site& site) {
-  return Launch(site, "promote --cancel", [](Program& p) {
-    return client::CancelPromotion(p.cluster(), p.repository(), {}, p.progress()).status();
+Program& Deployment::CancelPromotion(Site& site, uint64_t* primary) {
+  return Launch(site, "promote --cancel", [primary](Program& p) {
+    const auto named = client::CancelPromotion(p.cluster(), p.repository(), {}, p.progress());
+    if (primary != nullptr) *primary = named.value_or(0);
+    return named.status();
   });
 }
 
@@ -152,6 +154,7 @@ void Deployment::Demand(Site& site, const std::string& what, const Program::Main
 }
 
 void Deployment::Serve(Site& site) {
+  ++served_;
   Supervise([this, &site] {
     if (writing_)
       Launch(site, "application", std::bind_front(&Applications::Run, &applications_))

@@ -24,7 +24,8 @@ class Deployment {
   Program& Replicate(Site& site);
   Program& Follow(Site& site);
   Program& Promote(Site& site, client::PromotionMode mode);
-  Program& CancelPromotion(Site& site);
+  // `primary`, unless null, gets the cluster that the command names.
+  Program& CancelPromotion(Site& site, uint64_t* primary = nullptr);
   Program& BackUp(Site& site, client::BackupOptions::Kind kind, const std::string& name = "");
   // A backup that was reported complete must be whole until a full backup is at least as recent.
   // The same goes for every backup that is listed as complete.
@@ -38,8 +39,13 @@ class Deployment {
   void StopRestartingApplications() { writing_ = false; }
   void StopRestarting() { stopped_ = true; }
 
+  // The one site whose PD is forced, or null.
+  Site* forced() const { return forced_; }
+  void set_forced(Site* site) { forced_ = site; }
+
   Site& Primary();
   Site& AnyStandby();
+  bool AllHaveLoaded() const { return served_ == sites_.size(); }
   bool HasBeenPrimary(const Site& site);
   // The site's programs that have `part` in their names.
   std::vector<Program*> Named(const Site& site, const char* part) const;
@@ -73,6 +79,8 @@ class Deployment {
   std::vector<client::Manifest> backups_;  // That BackUp has reported complete.
   // Those that were written before the first run of a backup began.  A resumed one may lack others.
   std::map<std::string, std::vector<std::string>> raw_keys_by_name_;
+  size_t served_ = 0;
+  Site* forced_ = nullptr;
   const Site* log_stopped_at_ = nullptr;
   bool storming_ = true, writing_ = true, stopped_ = false;
 };

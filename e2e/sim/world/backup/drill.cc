@@ -1,5 +1,6 @@
 #include "e2e/sim/world/backup/drill.h"
 
+#include "e2e/sim/world/backup/on_call.h"
 #include "e2e/sim/world/backup/restores.h"
 #include "e2e/sim/world/backup/storm.h"
 #include "lib/sim/probes.h"
@@ -18,8 +19,12 @@ class Drill {
     world_.fibers.Post([this] {
       deployment_.SetUp();
       Storm();
-      Recover();
-      SwitchOver();
+      if (deployment_.forced() != nullptr) {
+        RecoverByAdvice();
+      } else {
+        Recover();
+        SwitchOver();
+      }
       Compare();
       ended_ = true;
     });
@@ -47,20 +52,50 @@ class Drill {
   // itself.
   void Recover() {
     Sleep(Seconds(10));  // For the bucket's late writes.
-    for (bool again = true; std::exchange(again, false);) {
-      for (Site& site : sites_) {
-        client::RestorePhase phase{};
-        deployment_.Demand(site, "answer", [&](Program& p) -> absl::Status {
-          ASSIGN_OR_RETURN(const client::RestoreState state, StateOf(p));
-          phase = state.phase;
-          return absl::OkStatus();
-        });
-        if (phase != client::RestorePhase::kPromoting && phase != client::RestorePhase::kOpening)
-          continue;
-        again = true;
-        if (!deployment_.Promote(site, Mode::kSwitchover).Wait().ok()) Sleep(Seconds(5));
-      }
+    for (bool again = true; again;) again = RepeatPromotions();
+    AwaitBackups();
+  }
+
+  // False if none was unfinished.
+  bool RepeatPromotions() {
+    bool found = false;
+    for (Site& site : sites_) {
+      client::RestorePhase phase{};
+      deployment_.Demand(site, "answer", [&](Program& p) -> absl::Status {
+        ASSIGN_OR_RETURN(const client::RestoreState state, StateOf(p));
+        phase = state.phase;
+        return absl::OkStatus();
+      });
+      if (phase != client::RestorePhase::kPromoting && phase != client::RestorePhase::kOpening)
+        continue;
+      found = true;
+      if (!deployment_.Promote(site, Mode::kSwitchover).Wait().ok()) Sleep(Seconds(5));
     }
+    return found;
+  }
+
+  // The messages must lead to one primary that takes writes.  If the forced cluster is not that, it
+  // may be of no more use.
+  void RecoverByAdvice() {
+    Sleep(Seconds(10));
+    for (int round = 0; round < 4; ++round, Sleep(Seconds(5))) {
+      RepeatPromotions();
+      FollowAdvice(&world_, &deployment_, *deployment_.forced());
+    }
+    AwaitBackups();
+    for (Site& site : sites_) {
+      if (applications_.IsPrimary(site)) continue;
+      const auto write = [this](Program& p) { return applications_.Commit(p, 0); };
+      if (deployment_.Launch(site, "write", write).Wait().ok())
+        world_.Violate("I61", site.name() + " takes writes beside the primary");
+    }
+  }
+
+  bool IsGivenUp(const Site& site) {
+    return &site == deployment_.forced() && !applications_.IsPrimary(site);
+  }
+
+  void AwaitBackups() {
     // A failover may have ended the chain.  The log's writer must begin a new one by itself.
     deployment_.Demand(deployment_.Primary(), "back itself up", [this](Program& p) -> absl::Status {
       ASSIGN_OR_RETURN(auto latest, p.repository()->catalog().Latest(sites_.front().id));
@@ -79,7 +114,7 @@ class Drill {
       return absl::OkStatus();
     });
     for (Site& site : sites_) {
-      if (applications_.IsPrimary(site)) continue;
+      if (applications_.IsPrimary(site) || IsGivenUp(site)) continue;
       deployment_.Demand(site, "catch up", [&](Program& p) -> absl::Status {
         ASSIGN_OR_RETURN(const client::RestoreState state, StateOf(p));
         ASSIGN_OR_RETURN(const uint64_t now, p.cluster()->Timestamp());
@@ -87,6 +122,12 @@ class Drill {
                        protocol::EarlierBy(state.standby.value().position, 1'000) > ts
                    ? absl::OkStatus()
                    : Unavailable("it is behind");
+      });
+    }
+    if (world_.forces_pd()) {  // No standby may be left to show it.
+      deployment_.Demand(deployment_.Primary(), "write its log", [&](Program& p) -> absl::Status {
+        ASSIGN_OR_RETURN(const auto log, p.repository()->catalog().LoadLog(sites_.front().id, ts));
+        return log.End() > ts ? absl::OkStatus() : Unavailable("it is behind");
       });
     }
     applications_.Judge();
@@ -149,6 +190,7 @@ class Drill {
     CatchUp();
     const Pairs expected = read(deployment_.Primary());
     for (Site& site : sites_) {
+      if (IsGivenUp(site)) continue;
       const Pairs found = read(site);
       const auto [ours, theirs] =
           std::mismatch(found.begin(), found.end(), expected.begin(), expected.end());
@@ -163,7 +205,7 @@ class Drill {
     deployment_.StopRestarting();
     deployment_.CheckRetention();
     applications_.settings().ExpectNothingKept();
-    const bool fails_over = random_.OneIn(4);
+    const bool fails_over = random_.OneIn(4) && !world_.forces_pd();
     if (fails_over) FailOverUnderLoad();
     for (Program* program : deployment_.running()) program->Kill();
     for (Site& site : sites_) site.CutPower();

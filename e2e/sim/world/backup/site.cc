@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/rpc/sim/channels.h"
+#include "pd/cluster/forced_records.h"
 #include "protocol/backup.h"
 #include "protocol/reason.h"
 
@@ -143,7 +144,7 @@ std::unique_ptr<client::Repository> DrillWorld::OpenRepository(Threads* waits, T
                                               waits != nullptr ? waits : &fibers);
 }
 
-Site::Site(DrillWorld* world, int number, uint32_t stores) : number_(number) {
+Site::Site(DrillWorld* world, int number, uint32_t stores) : world_(*world), number_(number) {
   const Options& o = world->plan.options;
   const ClockError clock{.wall_offset = world->UpTo(2 * o.clock_offset) - o.clock_offset};
   const auto add_machine = [&](const std::string& name) -> std::shared_ptr<log::Output> {
@@ -194,6 +195,32 @@ void Site::StartStopped() {
   for (const auto& store : stores_) {
     if (!store->running()) store->Start();
   }
+}
+
+void Site::LagPd() {
+  world_.Note(fmt::format("a member of {}'s PD falls behind", name()));
+  lagging_disk_ = pd_->disk()->CopyAfterCrash(Random(world_.random.Next()));
+}
+
+void Site::ForcePd() {
+  world_.Note(fmt::format("{}'s PD is lost, and that member is forced", name()));
+  ++world_.report.counts["forced PDs"];
+  const PdNodeOptions options = pd_->options();
+  Machine* const machine = pd_->machine();
+  pd_->CutPower();
+  pd_ = nullptr;
+  forced_disk_ = std::move(lagging_disk_);
+  {
+    const auto storage = pd::meta::Storage::Open(
+        forced_disk_.get(), options.config.data_dir,
+        std::bind_front(options.new_engine, forced_disk_.get()), world_.random.Next(), {});
+    CHECK_OK(storage.status());
+    CHECK_OK((*storage)->ForceNewCluster("/pd/", [&](const auto& records) {
+      return pd::ForcedRecords(records, machine->clock()->Wall().millis(), world_.random.Next());
+    }));
+  }
+  pd_ = std::make_unique<PdNode>(options, machine, &world_.network, forced_disk_.get());
+  CHECK_OK(pd_->Start());
 }
 
 Program::Program(DrillWorld* world, Site* site, const std::string& name)

@@ -19,6 +19,7 @@ struct DrillWorld {
   void Violate(const char* invariant, const std::string& what);
   // As in Bucket::Open.
   std::unique_ptr<client::Repository> OpenRepository(Threads* waits, Trap* trap = nullptr);
+  bool forces_pd() const { return plan.options.disaster == Disaster::kForcedPd; }
   Duration UpTo(Duration most) {
     return std::chrono::duration_cast<Duration>(most * random.Fraction());
   }
@@ -48,13 +49,20 @@ class Site {
   void CutPower(size_t server);
   void CutPower();
   void StartStopped();
+  // As if another member of PD saw nothing from now on.
+  void LagPd();
+  bool pd_lags() const { return lagging_disk_ != nullptr; }
+  // Loses PD, and forces that member.  REQUIRES: pd_lags().
+  void ForcePd();
 
   uint64_t id = 0;  // Of the cluster, once a program has connected.
 
  private:
+  DrillWorld& world_;
   const int number_;
   std::list<Machine> machines_;
   std::list<SimFileSystem> disks_;
+  std::unique_ptr<SimFileSystem> lagging_disk_, forced_disk_;
   std::unique_ptr<PdNode> pd_;
   std::vector<std::unique_ptr<StoreNode>> stores_;
 };

@@ -1,5 +1,7 @@
 #include "e2e/sim/world/backup/storm.h"
 
+#include "e2e/sim/world/backup/on_call.h"
+
 namespace tikv::sim {
 namespace {
 
@@ -17,6 +19,19 @@ class DrillStorm {
     std::vector<uint64_t> kinds(random_.Between(3, 12));
     for (uint64_t& kind : kinds) kind = random_.Uniform(kMishaps);
     std::vector<std::unique_ptr<Thread>> mishaps;
+    if (world_.forces_pd()) {
+      mishaps.push_back(world_.fibers.Start("forced PD", [this, end] {
+        // Until then, a standby is an empty cluster like any other.
+        while (!deployment_.AllHaveLoaded()) {
+          if (world_.scheduler.Now() > end) return;
+          Sleep(Seconds(1));
+        }
+        do {
+          Sleep(world_.UpTo(Seconds(30)));
+          ForcePd();
+        } while (world_.scheduler.Now() < end && random_.OneIn(2));
+      }));
+    }
     for (; world_.scheduler.Now() < end; Sleep(world_.UpTo(pace))) {
       // Some come close together, so that they meet in the middle of a step.
       do {
@@ -274,6 +289,38 @@ class DrillStorm {
     promotion.Resume();
     if (promotion.Wait().ok() && cancelled)
       world_.Violate("I56", "a promotion has succeeded after it was cancelled");
+  }
+
+  // PD forgets any part of one or two switchovers, whose runs may be stalled meanwhile.
+  void ForcePd() {
+    if (deployment_.forced() == nullptr)
+      deployment_.set_forced(random_.OneIn(2) ? &deployment_.Primary() : &deployment_.AnyStandby());
+    Site& site = *deployment_.forced();
+    if (random_.OneIn(3)) site.LagPd();
+    std::vector<Program*> runs;
+    for (bool again = true; again;) {
+      again = random_.OneIn(3);
+      runs = deployment_.Named(deployment_.Primary(), "backup follow");
+      runs.push_back(&deployment_.Promote(deployment_.AnyStandby(), Mode::kSwitchover));
+      for (int stalls = 0; stalls < 2; ++stalls) {
+        Stall(*runs[random_.Uniform(runs.size())], {"/KvPrepareFlashback", "/KvFlashback", "/Txn",
+                                                    ".offer", ".outcome put", ".promoted"});
+        if (!site.pd_lags() && (stalls > 0 || random_.OneIn(2))) site.LagPd();
+      }
+      if (!again && !random_.OneIn(3)) break;
+      for (Program* run : runs) run->Resume();
+      runs.back()->Wait().IgnoreError();
+      Sleep(world_.UpTo(Seconds(6)));
+    }
+    for (Program* run : runs) {
+      if (random_.OneIn(3)) run->Kill();
+    }
+    site.ForcePd();
+    Sleep(world_.UpTo(Seconds(10)));
+    if (!random_.OneIn(3)) FollowAdvice(&world_, &deployment_, site);
+    Sleep(world_.UpTo(Seconds(5)));
+    for (Program* run : runs) run->Resume();
+    runs.back()->Wait().IgnoreError();
   }
 
   void Split(Site& site) {

@@ -1,0 +1,33 @@
+// A PD that was rebuilt, forced or rolled back may have forgotten that its cluster changed its
+// role. The regions' fences and the bucket still show it.  Calls block.
+#pragma once
+
+#include "backup/cluster/history.h"
+
+namespace tikv::client {
+
+// What keeps clients out of a cluster although PD knows of no reason.
+enum class ForgottenFence {
+  kNone,
+  kUnknown,   // PD has not heard from any region since its recovery.
+  kReadOnly,  // Of a switchover or a failover.
+  kStandby,
+  kRestore,
+};
+
+absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster);
+
+// For a cluster that PD takes for a standby.  FailedPrecondition, with advice, if it has been
+// promoted since.  If it has also been replaced, this keeps clients from writing to it.
+absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository);
+
+// For a cluster that PD takes for the primary of `tenure`.  FailedPrecondition, with advice, if its
+// regions are those of a standby.
+absl::Status CheckNotForgottenStandby(ClusterLink* cluster, Repository* repository,
+                                      const Tenure& tenure);
+
+// Lets clients write everywhere, whatever the bucket says.  Aborted if a restore or a standby that
+// PD knows of has a fence.
+absl::Status LiftAllFences(ClusterLink* cluster);
+
+}  // namespace tikv::client
