@@ -1,5 +1,8 @@
 #include "client/ctl/backup/remote_cluster.h"
 
+#include <algorithm>
+#include <functional>
+
 #include "client/txn/runtime.h"
 #include "lib/base/mutex.h"
 #include "lib/base/status.h"
@@ -66,6 +69,21 @@ class RemoteCluster final : public ClusterPort {
   }
 
  private:
+  // A run may outlast the members that it was given, so the leader stands in for them.
+  absl::StatusOr<http::Response> Fetch(http::ClientRequest request) {
+    absl::StatusOr<http::Response> response = http_.Fetch(request);
+    if (response.ok()) return response;
+    const std::string leader = pd_.leader_url();
+    const auto given = std::ranges::find_if(
+        rest_.urls, [&](const std::string& url) { return request.url.starts_with(url + "/"); });
+    if (given == rest_.urls.end() || std::ranges::contains(rest_.urls, leader) ||
+        !leader.starts_with(given->substr(0, given->find(':') + 1)))  // It needs the same scheme.
+      return response;
+    request.url.replace(0, given->size(), leader);
+    absl::StatusOr<http::Response> second = http_.Fetch(std::move(request));
+    return second.ok() ? second : response;
+  }
+
   const Common options_;
   PosixClock clock_;
   ThreadExecutor strand_{{.name = "pd-client"}, &clock_};
@@ -78,7 +96,8 @@ class RemoteCluster final : public ClusterPort {
       &clock_};
   http::Client http_{options_.Http()};
   const PdApi rest_ = [this] {
-    PdApi api(&http_, options_.Urls(), options_.timeout());
+    PdApi api(std::bind_front(&RemoteCluster::Fetch, this), &PosixThreads(), options_.Urls(),
+              options_.timeout());
     api.changes_are_idempotent = true;  // They are what an interrupted run repeats too.
     return api;
   }();
