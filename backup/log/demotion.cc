@@ -107,7 +107,10 @@ absl::StatusOr<std::optional<Tenure>> Demotion::Settle(std::string_view reason) 
         RETURN_IF_ERROR(BecomeStandby(tenure, epoch));
         break;
       case DemotionStep::kDepose:
-        RETURN_IF_ERROR(BeginFence(DemotionPhase::kDeposed, tenure.generation, epoch.id));
+        // This fails if PD has forgotten that the cluster is a standby already.
+        RETURN_IF_ERROR(Annotate(BeginFence(DemotionPhase::kDeposed, tenure.generation, epoch.id),
+                                 "a standby has replaced this cluster, which `standby follow "
+                                 "--reload` makes a standby"));
         return Aborted(
             "this cluster is read-only, because its standby, cluster {}, was promoted with the "
             "commits up to {}. Back it up to another URL to save the later ones; `standby follow "

@@ -1,5 +1,6 @@
 #include "backup/log/forgotten_role.h"
 
+#include "backup/cluster/log_writer_record.h"
 #include "backup/log/demotion.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
@@ -77,6 +78,17 @@ absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster) {
                                                                     : ForgottenFence::kNone;
 }
 
+absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job) {
+  ASSIGN_OR_RETURN(const std::string history, cluster->items().Read(protocol::kHistoryItem));
+  return history != job.history && IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id);
+}
+
+absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreState& standby) {
+  ASSIGN_OR_RETURN(const std::string item, cluster->items().Read(protocol::kLogWriterItem));
+  LogWriterRecord log;
+  return DecodeJson(item, &log) && log.generation > standby.generation;
+}
+
 absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository) {
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
   const uint64_t folder = claim.state().source;
@@ -89,14 +101,12 @@ absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repositor
   const bool has_finished = log.HasGeneration(tenure);
 
   // Read again, since the promotion may just have finished.
-  ASSIGN_OR_RETURN(const std::string history, cluster->items().Read(protocol::kHistoryItem));
   ASSIGN_OR_RETURN(claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
   const RestoreState& state = claim.state();
   if (!state.standby || !state.fenced() || state.aborted() || tenure <= state.generation)
     return absl::OkStatus();
   // Without a recovery, an unfinished promotion can be repeated.
-  const bool was_recovered =
-      history != state.history && IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id);
+  ASSIGN_OR_RETURN(const bool was_recovered, WasRecoveredSince(cluster, state));
   if (!was_recovered && !(has_finished && state.follows())) return absl::OkStatus();
 
   Handshake handshake(repository, folder, tenure);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "backup/cluster/history.h"
+#include "backup/cluster/restore_state.h"
 
 namespace tikv::client {
 
@@ -16,6 +17,11 @@ enum class ForgottenFence {
 };
 
 absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster);
+
+// Whether PD has been through a recovery since the job began, and may have missed its end.
+absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job);
+// Whether a standby that was given up has written the log as its source's successor since.
+absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreState& standby);
 
 // For a cluster that PD takes for a standby.  FailedPrecondition, with advice, if it has been
 // promoted since.  If it has also been replaced, this keeps clients from writing to it.

@@ -168,7 +168,10 @@ class Promoter {
     if (!decided.ok()) return Annotate(why, "the promotion is unfinished, so run this again");
     if (decided->has_value()) return **decided;
     return FailedPrecondition("the cluster is still a standby: {}{}", Message(why),
-                              absl::IsOutOfRange(why) ? "; --detach opens it as it is" : "");
+                              absl::IsOutOfRange(why)
+                                  ? ". `standby follow --reload` loads it anew; only if the "
+                                    "primary is lost, open it as it is with --detach"
+                                  : "");
   }
 
   // A new primary without a log has had no time to show life.

@@ -341,12 +341,14 @@ func TestAPDThatHasMissedAPromotionWithoutALog(t *testing.T) {
 	p.writers[second].kill()
 	second.ctl("standby", "switchover", url, handshake)
 	force()
+	contains(t, second.ctl("cluster"), "may have missed a promotion")
 	second.refuses("may have been interrupted", "backup", "follow", url)
 	second.ctl("restore", "--abort", "--keep-data")
 	second.ctl("txn", "put", "a", "2")
 
 	// Once it has been replaced, the same command opens it again.
 	writer := second.followInto(url)
+	require.NotContains(t, second.ctl("cluster"), "incomplete")
 	p.writers[first].kill()
 	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(writer))
 	writer.kill()
@@ -372,6 +374,23 @@ func TestAReplacedPrimaryIsClosedAlthoughItsPDTakesItForAStandby(t *testing.T) {
 	require.Error(t, second.command("txn", "put", "a", "3").Run())
 	second.ctl("restore", "--abort", "--keep-data")
 	contains(t, second.pairs(), "a 2")
+}
+
+func TestAFormerPrimaryWhosePDHasMissedTheSwitchover(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	first.ctl("txn", "put", "a", "1")
+	force := first.lagPD()
+	p := newPair(url, first, second)
+	p.switchOver()
+	p.catchUp()
+	p.writers[first].kill()
+	force()
+	first.refuses("standby follow --reload", "backup", "follow", url)
+	second.ctl("txn", "put", "a", "2")
+	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(p.writers[second]))
+	contains(t, first.pairs(), "a 2")
 }
 
 func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {

@@ -108,6 +108,9 @@ absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
       cluster->is_current())
     RETURN_IF_ERROR(LiftAllFences(cluster));
   if (json) return Indented({{"aborted", state.job}, {"incomplete", written && !clear}});
+  if (state.follows())
+    return "The cluster takes writes. Unless it had been promoted, its last transactions may be "
+           "incomplete.\n";
   return fmt::format("Gave up the {}.{}\n", state.job,
                      written && !clear ? " Clients now see its incomplete data." : "");
 }
@@ -261,6 +264,25 @@ std::string WarningOf(ForgottenFence fence, uint64_t cluster_id) {
   return "";
 }
 
+void DescribeJob(ClusterLink* cluster, const RestoreState& state) {
+  if (!state.unfinished() || (state.token == 0 && state.part.empty())) return;
+  if (state.follows() && WasRecoveredSince(cluster, state).value_or(false)) {
+    fmt::print(
+        stderr,
+        "warning: PD takes this cluster for a standby, but may have missed a promotion, "
+        "since there was a recovery; `backup follow` on it says whether it is the primary\n");
+  } else if (state.follows()) {
+    fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
+               TimeText(state.standby.value().position));
+  } else if (!state.aborted()) {
+    fmt::print(stderr, "warning: this cluster may be incomplete, since the {} has not finished\n",
+               state.job);
+  } else if (!state.standby || !HasSucceededItsSource(cluster, state).value_or(false)) {
+    fmt::print(stderr, "warning: this cluster may be incomplete, since the {} was given up\n",
+               state.job);
+  }
+}
+
 }  // namespace
 
 void WarnIfIncomplete(const Common& common) {
@@ -280,12 +302,7 @@ void WarnIfIncomplete(const Common& common) {
     if (scope == Scope::kWhole && demotion->phase == DemotionPhase::kDeposed &&
         !claim->state().fenced())
       fmt::print(stderr, "warning: this cluster is read-only, because a standby has replaced it\n");
-    if (const RestoreState& state = claim->state(); state.follows())
-      fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
-                 TimeText(claim->standby().position));
-    else if (state.unfinished() && (state.token != 0 || !state.part.empty()))
-      fmt::print(stderr, "warning: this cluster may be incomplete, since the {} {}\n", state.job,
-                 state.aborted() ? "was given up" : "has not finished");
+    DescribeJob(&cluster, claim->state());
   }
 }
 
