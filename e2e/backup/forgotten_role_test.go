@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -10,6 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// smallPair returns a primary with one key and its standby, each with one store.
+func smallPair(t *testing.T) *pair {
+	url := t.TempDir()
+	primary, standby := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
+	primary.ctl("txn", "put", "a", "1")
+	return newPair(url, primary, standby)
+}
 
 // failedOver returns a pair whose standby has replaced its primary, and writes the log.
 func failedOver(t *testing.T) (url string, old, promoted *site, writer *daemon) {
@@ -134,10 +143,8 @@ func TestAPromotedClusterKeepsItsFolderAfterARebuildOfPD(t *testing.T) {
 
 func TestAWriterReportsAPDFromBeforeThePromotion(t *testing.T) {
 	t.Parallel()
-	url := t.TempDir()
-	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
-	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, second)
+	p := smallPair(t)
+	url, first, second := p.url, p.primary, p.standby
 	rollBack := second.copyVolumes(second.Stores[0], second.PDs[0])
 	p.switchOver()
 	p.catchUp()
@@ -313,10 +320,8 @@ func (s *site) lagPD() (force func()) {
 
 func TestAPDThatHasMissedAPromotionAndTheNextOffer(t *testing.T) {
 	t.Parallel()
-	url := t.TempDir()
-	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
-	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, second)
+	p := smallPair(t)
+	url, first, second := p.url, p.primary, p.standby
 	force := second.lagPD()
 	p.switchOver()
 	p.catchUp()
@@ -333,10 +338,8 @@ func TestAPDThatHasMissedAPromotionAndTheNextOffer(t *testing.T) {
 
 func TestAPDThatHasMissedAPromotionWithoutALog(t *testing.T) {
 	t.Parallel()
-	url := t.TempDir()
-	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
-	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, second)
+	p := smallPair(t)
+	url, first, second := p.url, p.primary, p.standby
 	force := second.lagPD()
 	p.writers[second].kill()
 	second.ctl("standby", "switchover", url, handshake)
@@ -359,10 +362,8 @@ func TestAPDThatHasMissedAPromotionWithoutALog(t *testing.T) {
 
 func TestAReplacedPrimaryIsClosedAlthoughItsPDTakesItForAStandby(t *testing.T) {
 	t.Parallel()
-	url := t.TempDir()
-	first, second := single(t, allow(url)+quickFeed), single(t, allow(url)+quickFeed)
-	first.ctl("txn", "put", "a", "1")
-	p := newPair(url, first, second)
+	p := smallPair(t)
+	url, first, second := p.url, p.primary, p.standby
 	force := second.lagPD()
 	p.switchOver()
 	p.catchUp()
@@ -391,6 +392,46 @@ func TestAFormerPrimaryWhosePDHasMissedTheSwitchover(t *testing.T) {
 	second.ctl("txn", "put", "a", "2")
 	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(p.writers[second]))
 	contains(t, first.pairs(), "a 2")
+}
+
+func TestAStalledFollowerKeepsTheFenceThatPDHasForgotten(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	url, first := p.url, p.primary
+	p.writers[first].kill()
+	force := first.lagPD()
+	p.writers[first] = first.followInto(url)
+	p.switchOver()
+	p.catchUp()
+	p.writers[first].kill()
+	follower := first.launch(first.command("standby", "follow", url))
+	first.awaitWhile(follower, "its start", func() bool { return strings.Contains(follower.out.String(), "following the log") })
+
+	// After a cancellation it takes the standby over again, and waits for the store to renew the fence.
+	etcd := first.etcd()
+	token := func() uint64 {
+		found, err := etcd.Get(first.ctx, "/global/config/tikv-backup/restore")
+		must(t, err)
+		var state struct{ Token uint64 }
+		must(t, json.Unmarshal(found.Kvs[0].Value, &state))
+		return state.Token
+	}
+	p.writers[p.primary].kill()
+	first.awaitWhile(follower, "the log's end", func() bool {
+		return first.positions().Standby.Timestamp >= p.primary.positions().Log.Timestamp
+	})
+	must(t, follower.Process.Signal(syscall.SIGSTOP))
+	first.ctl("standby", "switchover", url, "--cancel")
+	cancelled := token()
+	first.Stores[0].Pause()
+	must(t, follower.Process.Signal(syscall.SIGCONT))
+	first.awaitWhile(follower, "its claim", func() bool { return token() != cancelled })
+	must(t, follower.Process.Signal(syscall.SIGSTOP))
+	first.Stores[0].Resume()
+	force()
+	must(t, follower.Process.Signal(syscall.SIGCONT))
+	contains(t, follower.output(), "another run has taken over")
+	first.refuses("standby", "txn", "put", "a", "2")
 }
 
 func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {
