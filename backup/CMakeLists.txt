@@ -20,5 +20,6 @@ tikv_test(NAME backup_test PCH proto
           repository/handshake_test.cc repository/log_piece_test.cc repository/log_store_test.cc repository/prune_test.cc
           repository/repository_test.cc repository/succession_test.cc
           cluster/restore_state_test.cc settings/access_plan_test.cc settings/keyspaces_test.cc
-          restore/restore_plan_test.cc log/demotion_state_test.cc standby/standby_step_test.cc
+          restore/restore_plan_test.cc log/demotion_state_test.cc snapshot/continuation_test.cc
+          standby/standby_step_test.cc
   DEPS backup lib_sim)

@@ -6,7 +6,6 @@
 #include <filesystem>
 
 #include "backup/repository/handshake.h"
-#include "backup/snapshot/continuation.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/threads.h"
 #include "lib/objstore/folder_store.h"
@@ -83,22 +82,6 @@ TEST_F(DeletionTest, EndsTheChainOfAnIncrementThatCommitsAfterIt) {
   ASSERT_TRUE(Delete(Listing(), {.name = "middle", .forget_removal = true}).ok());
   Make(late);
   EXPECT_TRUE(absl::IsDataLoss(repository_.catalog().CheckChainStands(late)));
-}
-
-// Release 0.2.0 has not passed the provisional end of a range deletion on to the next increment.
-TEST_F(DeletionTest, AChainEndsAtALinkThatAFailoverHasAbandoned) {
-  Manifest middle{.cluster_id = 1, .name = "middle", .ts = 20, .parent = "full", .parent_ts = 10};
-  Manifest last{.cluster_id = 1, .name = "last", .ts = 30, .parent = "middle", .parent_ts = 20};
-  middle.base = last.base = full_.Id();
-  middle.parts[kTxnPart] = {};
-  middle.last_deletion_ts = 90;
-  for (const Manifest& backup : {full_, middle, last}) Make(backup);
-  EXPECT_TRUE(repository_.catalog().ReadLink(1, middle.Id()).ok());
-
-  ASSERT_TRUE(repository_.catalog().Promote(1, 0, {.successor = 2, .ts = 40, .epoch = "e"}).ok());
-  const absl::Status end = CheckAncestors(&repository_, last).status();
-  EXPECT_TRUE(absl::IsOutOfRange(end));
-  EXPECT_THAT(std::string(end.message()), testing::HasSubstr("a failover has abandoned it"));
 }
 
 TEST_F(DeletionTest, SparesTheBackupOfAnOfferUntilItIsCancelledOrTheSuccessorHasOpened) {
