@@ -1,20 +1,24 @@
 #include "backup/snapshot/continuation.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
+#include "lib/env/posix/file_system.h"
 #include "lib/env/posix/threads.h"
 #include "lib/objstore/folder_store.h"
-#include "lib/sim/file_system.h"
 
 namespace tikv::client {
 namespace {
 
 // Release 0.2.0 has not passed the provisional end of a range deletion on to the next increment.
 TEST(ContinuationTest, AChainEndsAtALinkThatAFailoverHasAbandoned) {
-  sim::SimFileSystem files{Random(1)};
-  ASSERT_TRUE(files.CreateDirs("/bucket").ok());
-  Repository repository{objstore::NewFolderStore(&files, "/bucket"), {}, {""}, &PosixThreads()};
+  const std::string dir = mkdtemp((testing::TempDir() + "continuation-XXXXXX").data());
+  const absl::Cleanup remove = [&dir] { std::filesystem::remove_all(dir); };
+  PosixFileSystem files;
+  Repository repository{objstore::NewFolderStore(&files, dir), {}, {""}, &PosixThreads()};
   const Manifest full{.cluster_id = 1, .name = "full", .ts = 10};
   Manifest middle{.cluster_id = 1, .name = "middle", .ts = 20, .parent = "full", .parent_ts = 10};
   Manifest last{.cluster_id = 1, .name = "last", .ts = 30, .parent = "middle", .parent_ts = 20};
