@@ -145,6 +145,7 @@ var basicGroups = []Group{{
 		regressionSeeds("--drill", 305, 5043, 5095, 6015, 7067, 8085, 9099, 9324, 9655, 9705, 10475, 10654, 12267, 12802, 13098, 13456,
 			20321396, 20321495, 20321612, 20321614, 20321685, 20340190, 20340193, 20350467, 20361442, 20361526,
 			20400035, 20400292, 20420240, 20430866, 20431735, 20460046, 20491257, 20501132, 20503004),
+		regressionSeeds("--drill --disaster", 3158),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
 	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,

@@ -6,6 +6,16 @@
 namespace tikv::sim {
 namespace {
 
+bool WasInterruptedWhileOpening(Deployment* deployment, Site& site) {
+  client::RestorePhase phase{};
+  Program& look = deployment->Launch(site, "answer", [&phase](Program& p) -> absl::Status {
+    ASSIGN_OR_RETURN(const client::RestoreState state, StateOf(p));
+    phase = state.phase;
+    return absl::OkStatus();
+  });
+  return look.Wait().ok() && phase == client::RestorePhase::kAborting;
+}
+
 bool HasForgottenItsPromotion(DrillWorld* world, Deployment* deployment, Site& site) {
   Program& writer = deployment->Replicate(site);
   for (int i = 0; i < 50 && writer.running(); ++i)
@@ -45,7 +55,8 @@ absl::Status OpenWithItsData(Program& p) {
 }  // namespace
 
 void FollowAdvice(DrillWorld* world, Deployment* deployment, Site& site) {
-  if (!HasForgottenItsPromotion(world, deployment, site) &&
+  if (!WasInterruptedWhileOpening(deployment, site) &&
+      !HasForgottenItsPromotion(world, deployment, site) &&
       !(HasForgottenWhyItIsReadOnly(deployment, site) &&
         AStandbyNamesItThePrimary(deployment, site)))
     return;
