@@ -132,8 +132,7 @@ absl::Status RestoreClaim::CheckHistory() {
     return FailedPrecondition(
         "there was a recovery since this cluster became a standby, so its state is unknown. If it "
         "has been promoted since, `backup follow` on it fails with advice on that. Otherwise make "
-        "a "
-        "new standby from an empty cluster; only if the primary is lost, open this one with "
+        "a new standby from an empty cluster; only if the primary is lost, open this one with "
         "`restore --abort --keep-data`");
   return FailedPrecondition(
       "there was a recovery since the {} began, so its state is unknown: give it up with `restore "
@@ -154,11 +153,9 @@ absl::Status RestoreClaim::TakeOver(std::map<std::string_view, std::string> also
   if (!latest.state_.sealed() && (latest.state_.standby || latest.CanResume(state_)))
     return TakenOver();
   // But after a recovery, an older record may only mean that PD has forgotten this job.
-  ASSIGN_OR_RETURN(const std::string history, cluster_->items().Read(protocol::kHistoryItem));
+  ASSIGN_OR_RETURN(const bool was_recovered, WasRecoveredSince(cluster_, state_));
   const auto rank = std::bind_front(protocol::FenceToken, protocol::FenceKind::kStandby);
-  const bool is_forgotten = history != state_.history &&
-                            IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id) &&
-                            rank(latest.state_.token) < rank(state_.token);
+  const bool is_forgotten = was_recovered && rank(latest.state_.token) < rank(state_.token);
   if (!is_forgotten) RETURN_IF_ERROR(Lift());
   return TakenOver();
 }
@@ -215,6 +212,11 @@ absl::Status RestoreClaim::ForEachRange(
       RETURN_IF_ERROR(action(part, cluster_->StoredRange(part, {start, end})));
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job) {
+  ASSIGN_OR_RETURN(const std::string history, cluster->items().Read(protocol::kHistoryItem));
+  return history != job.history && IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id);
 }
 
 absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {

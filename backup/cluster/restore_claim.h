@@ -68,6 +68,9 @@ class RestoreClaim {
   std::string stored_;  // PD's item, as this run last saw it.
 };
 
+// Whether PD has been through a recovery since the job began, and may have missed its end.
+absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job);
+
 // Makes all stores refuse reads below `ts`.  REQUIRES: a restore is unfinished.
 absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts);
 

@@ -32,8 +32,8 @@ absl::Status AdviseToOpen(ClusterLink* cluster, const Promotion& promotion, uint
       std::max(protocol::HistoryEpoch::Decode(promotion.epoch, 0).begin_ts, log_end)));
   return FailedPrecondition(
       "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
-      "If its stores have their latest data, run `restore --abort "
-      "--keep-data`; otherwise keep clients away, and promote another standby{}",
+      "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
+      "clients away, and promote another standby{}",
       has_finished ? ""
                    : ". The promotion may have been interrupted before it loaded the raw keys and "
                      "etcd keys of the last backup, so check those");
@@ -46,8 +46,7 @@ absl::Status CloseReplaced(Handshake handshake, RestoreClaim* claim) {
   return FailedPrecondition(
       "this cluster takes no writes, because a standby has replaced it, and its PD has data from "
       "before its own promotion. Make a new standby from an empty cluster. To save commits that "
-      "the "
-      "primary lacks, keep clients away, run `restore --abort --keep-data`, and back it up to "
+      "the primary lacks, keep clients away, run `restore --abort --keep-data`, and back it up to "
       "another URL");
 }
 
@@ -76,11 +75,6 @@ absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster) {
   if (fences.contains(kStandby)) return ForgottenFence::kStandby;
   return fences.contains(kRestore) && !partial.state().unfinished() ? ForgottenFence::kRestore
                                                                     : ForgottenFence::kNone;
-}
-
-absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job) {
-  ASSIGN_OR_RETURN(const std::string history, cluster->items().Read(protocol::kHistoryItem));
-  return history != job.history && IsRecovery(protocol::HistoryEpoch::Decode(history, 0).id);
 }
 
 absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreState& standby) {

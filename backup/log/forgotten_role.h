@@ -18,8 +18,6 @@ enum class ForgottenFence {
 
 absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster);
 
-// Whether PD has been through a recovery since the job began, and may have missed its end.
-absl::StatusOr<bool> WasRecoveredSince(ClusterLink* cluster, const RestoreState& job);
 // Whether a standby that was given up has written the log as its source's successor since.
 absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreState& standby);
 

@@ -243,6 +243,22 @@ absl::Status CheckPromotionIfPossible(ClusterLink* cluster, Repository* reposito
   return absl::IsFailedPrecondition(checked) ? checked : absl::OkStatus();
 }
 
+// After a recovery only the bucket shows whether the cluster is a standby, and a user who reads
+// that it is may discard its data.  A folder that is not mounted has no promotions either.
+absl::Status CheckIsStillStandby(ClusterLink* cluster, Repository* repository,
+                                 const RestoreState& state) {
+  ASSIGN_OR_RETURN(const bool was_recovered, WasRecoveredSince(cluster, state));
+  if (!was_recovered) return CheckPromotionIfPossible(cluster, repository);
+  absl::Status checked = ChooseCatalog(repository, {std::to_string(state.source)}).status();
+  if (checked.ok()) {
+    checked = CheckRemembersPromotion(cluster, repository);
+    if (checked.ok() || absl::IsFailedPrecondition(checked)) return checked;
+  }
+  return Annotate(checked,
+                  "keep this cluster's data: PD may have missed its promotion in a recovery, and "
+                  "only its primary's backups can tell");
+}
+
 // Returns false once the cluster has stopped being this standby, and true once a former primary has
 // been behind the log for `patience` without moving.
 absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repository,
@@ -272,7 +288,7 @@ absl::StatusOr<bool> AwaitEndOrStall(ClusterLink* cluster, Repository* repositor
 // a run of its own.
 absl::Status AwaitPromotion(ClusterLink* cluster, Repository* repository, Progress* progress) {
   ASSIGN_OR_RETURN(RestoreClaim claim, StandbyRun::ReadClaim(cluster));
-  RETURN_IF_ERROR(CheckPromotionIfPossible(cluster, repository));
+  RETURN_IF_ERROR(CheckIsStillStandby(cluster, repository, claim.state()));
   progress->Note("the cluster is a standby; it will write the log once it is promoted");
   // The other run may only be slow, so it gets more time after each takeover.
   for (Duration patience = std::chrono::seconds(30);; patience *= 2) {

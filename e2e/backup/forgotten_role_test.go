@@ -9,7 +9,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+
+	"e2e/process/cluster"
 )
 
 // smallPair returns a primary with one key and its standby, each with one store.
@@ -170,6 +173,7 @@ func TestARebuiltPDReportsTheFenceThatItHasForgotten(t *testing.T) {
 	old.loseAndRebuildPD()
 	old.await("the warning", func() bool { return strings.Contains(old.ctl("cluster"), warning) })
 	contains(t, old.refuses(warning, "backup", "status"), "The primary is cluster "+old.clusterID())
+	old.refuses(warning, "backup", "status", "-o", "json")
 
 	// As if PD had been lost before all regions had the fence.
 	calls := old.storeCalls()
@@ -358,6 +362,42 @@ func TestAPDThatHasMissedAPromotionWithoutALog(t *testing.T) {
 	second.isReplacedBy(first, url)
 	second.ctl("restore", "--abort", "--keep-data")
 	second.ctl("txn", "put", "a", "3")
+}
+
+func TestAForcedPrimaryIsNotCalledAStandbyWhileItsBackupsAreAway(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	url, second := p.url, p.standby
+	force := second.lagPD()
+	p.switchOver()
+	p.catchUp()
+	p.writers[p.standby].kill()
+	p.writers[second].kill()
+	force()
+	remount := unmount(t, url)
+	require.NotContains(t, second.refuses("keep this cluster's data", "backup", "follow", url), "is a standby")
+	remount()
+
+	records, _ := filepath.Glob(filepath.Join(url, "*", ".promoted*"))
+	require.Len(t, records, 1)
+	record, err := os.ReadFile(records[0])
+	must(t, err)
+	must(t, os.WriteFile(records[0], []byte("{"), 0o644))
+	second.refuses("keep this cluster's data", "backup", "follow", url)
+	must(t, os.WriteFile(records[0], record, 0o644))
+	second.refuses("its PD has data from before that", "backup", "follow", url)
+}
+
+func TestAForgottenStandbyWithKeyspacesIsNotBackedUp(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	options := cluster.Options{StoreConfig: allow(url) + quickFeed}
+	source, standby := start(t, kvrpcpb.APIVersion_V2, options), start(t, kvrpcpb.APIVersion_V2, options)
+	source.ctl("keyspace", "create", "shop")
+	source.ctl("txn", "put", "--keyspace=shop", "a", "1")
+	newPair(url, source, standby).writers[standby].kill()
+	standby.loseAndRebuildPD()
+	standby.refuses("is a standby, and its PD has forgotten that", "backup", "follow", url)
 }
 
 func TestAReplacedPrimaryIsClosedAlthoughItsPDTakesItForAStandby(t *testing.T) {
