@@ -68,8 +68,10 @@ absl::Status Handover::Run(const std::string& epoch, FinishLog finish_log) {
     const std::unique_ptr<Signal> ended = cluster_.threads().NewSignal();
     // This thread may be stuck in a call when the time is up.
     const auto watchdog = cluster_.threads().Start("watchdog", [&] {
-      if (!ended->Wait(limit))
-        GiveUp("writes would have paused for longer than --max-pause").IgnoreError();
+      if (ended->Wait(limit)) return;
+      const std::string reason = fmt::format(
+          "writes would have paused for longer than --max-pause; it was still {}", step_.load());
+      GiveUp(reason).IgnoreError();
     });
     status = PauseAndOffer(epoch, finish_log);
     ended->Notify();
@@ -105,12 +107,15 @@ absl::Status Handover::PauseAndOffer(const std::string& epoch, FinishLog finish_
   RETURN_IF_ERROR(demotion.StopWrites(request_.id, tenure_.generation, epoch));
   options_.cancelled = [&] { return absl::IsCancelled(demotion.Check()); };
   HandoverOffer offer{.successor = request_.successor};
+  step_ = "backing up raw keys and etcd keys, for which its stores must reach the bucket";
   ASSIGN_OR_RETURN(offer.backup, SaveUnloggedData());
+  step_ = "writing the end of its log to the bucket";
   ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
   RETURN_IF_ERROR(cluster_.RaiseTimestamp(now + kStoresSlack));
   ASSIGN_OR_RETURN(offer.ts, finish_log(now + kStoresSlack, [&] { return demotion.Check(); }));
   RETURN_IF_ERROR(demotion.PrepareToOffer());
   RETURN_IF_ERROR(handshake_.Offer(request_.id, offer));
+  step_ = "waiting for the standby to accept its offer";
   for (;; cluster_.threads().Sleep(std::chrono::milliseconds(100))) {
     ASSIGN_OR_RETURN(const bool decided, handshake_.IsDecided(request_.id));
     if (decided) return absl::OkStatus();

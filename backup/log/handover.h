@@ -66,6 +66,7 @@ class Handover {
   BackupOptions options_;
   Progress& progress_;
   std::atomic<bool> given_up_ = false;
+  std::atomic<const char*> step_ = "stopping its writes";  // For the message if the time is up.
   Handshake handshake_{&repository_, tenure_.folder, tenure_.generation};
 };
 

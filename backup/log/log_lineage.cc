@@ -53,7 +53,7 @@ absl::Status LogLineage::CheckNoOtherLog() {
   ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
   if (record_.location == location_ || record_.ts + kMinute < now) return absl::OkStatus();
   return FailedPrecondition(
-      "the cluster has a continuous backup at another URL; end that with --stop");
+      "the cluster has a continuous backup at another URL: use that one, or end it with --stop");
 }
 
 absl::Status LogLineage::Resume(uint64_t ts) {

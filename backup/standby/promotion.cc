@@ -1,5 +1,6 @@
 // PromoteStandby: the standby's side of repository/handshake.h.
 #include "backup/log/demotion.h"
+#include "backup/log/forgotten_role.h"
 #include "backup/restore/restore.h"
 #include "backup/standby/standby_run.h"
 #include "backup/standby/unlogged_data.h"
@@ -184,9 +185,11 @@ class Promoter {
                      catalog_.LoadLog(state().source, std::max(last.ts, standby().position)));
     if (last.successor == cluster_.id()) {
       if (!index.HasGeneration(current)) return current - 1;
+      // Perhaps only PD is behind, and this cluster alone has the latest commits.
+      RETURN_IF_ERROR(CheckRemembersPromotion(&cluster_, &repository_));
       return FailedPrecondition(
-          "the bucket has a log that this cluster wrote after its promotion, so its data is an "
-          "older copy: promote another standby, or restore into a new cluster");
+          "this cluster was promoted, and has written the log since; `backup follow` on it says "
+          "whether it is still the primary");
     }
     if (index.HasGeneration(current) ||
         (state().generation == current && standby().position > last.ts))

@@ -124,8 +124,8 @@ class Follower {
   absl::Status OnDeadEnd(const absl::Status& why) {
     if (!options_.reload)
       return FailedPrecondition(
-          "the standby cannot go on: {}. Add --reload to delete its data and load it anew, or "
-          "promote it with --detach",
+          "the standby cannot go on: {}. `standby follow --reload` deletes its data and loads it "
+          "anew, and `standby promote --detach` opens it as it is",
           Message(why));
     progress_.Note(fmt::format("loading the standby anew: {}", Message(why)));
     return Load(/*clear=*/true);

@@ -203,6 +203,7 @@ func TestARebuiltPDReportsOtherFencesThatItHasForgotten(t *testing.T) {
 		s.loseAndRebuildPD()
 		s.await("the warning", func() bool { return strings.Contains(s.ctl("cluster"), warning) })
 	}
+	standby.refuses("is a standby and its PD has forgotten that", "standby", "status")
 	standby.refuses("is a standby, and its PD has forgotten that", "backup", "follow", url)
 	backups, _ := filepath.Glob(filepath.Join(url, standby.clusterID(), "*", "manifest.json"))
 	require.Empty(t, backups)
@@ -386,6 +387,31 @@ func TestAForcedPrimaryIsNotCalledAStandbyWhileItsBackupsAreAway(t *testing.T) {
 	second.refuses("keep this cluster's data", "backup", "follow", url)
 	must(t, os.WriteFile(records[0], record, 0o644))
 	second.refuses("its PD has data from before that", "backup", "follow", url)
+}
+
+// It may be the only cluster with the latest commits.
+func TestTheStandbyCommandsDoNotDisownAForcedPrimary(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	url, second := p.url, p.standby
+	require.NotContains(t, second.ctl("standby", "status"), "warning")
+	force := second.lagPD()
+	p.switchOver()
+	p.catchUp()
+	p.writers[second].kill()
+	force()
+	second.ctl("txn", "put", "a", "2")
+	contains(t, second.ctl("standby", "status"), "may have missed a promotion")
+	contains(t, second.ctl("standby", "status", "-o", "json"), "may have missed a promotion")
+	for _, command := range []string{"promote", "switchover"} {
+		second.refuses("If its stores have their latest data, run `restore --abort --keep-data`", "standby", command, url)
+	}
+	second.ctl("restore", "--abort", "--keep-data")
+	second.followInto(url)
+	contains(t, second.pairs(), "a 2")
+
+	// The former primary's `backup follow` has no --reload.
+	contains(t, p.writers[p.standby].output(), "`standby follow --reload` deletes its data")
 }
 
 func TestAForgottenStandbyWithKeyspacesIsNotBackedUp(t *testing.T) {

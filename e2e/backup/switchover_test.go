@@ -489,7 +489,22 @@ func TestOlderCopiesFromBeforeASwitchoverAreRefused(t *testing.T) {
 
 	p.writers[second].kill()
 	rollBackSecond()
-	second.refuses("its data is an older copy", "standby", "promote", url)
+	second.refuses("otherwise keep clients away, and promote another standby", "standby", "promote", url)
+}
+
+func TestASwitchoverThatRunsOutOfTimeNamesTheStep(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	p.writers[p.primary].kill()
+	run := p.standby.launch(p.standby.command("standby", "switchover", p.url, "--max-pause=2s"))
+	p.standby.awaitWhile(run, "the request", func() bool {
+		requests, _ := filepath.Glob(p.url + "/*/.handshake/*/request")
+		return len(requests) > 0
+	})
+	must(t, run.Process.Signal(syscall.SIGSTOP))
+	p.awaitStep(p.primary.launch(p.primary.command("backup", "follow", p.url, "--rate-limit=0", "--interval=50ms")), "outcome")
+	must(t, run.Process.Signal(syscall.SIGCONT))
+	require.Regexp(t, "longer than --max-pause; it was still (stopping|backing up|writing|waiting) ", run.output())
 }
 
 func TestOneOfTwoPromotionsSucceedsADeadPrimary(t *testing.T) {

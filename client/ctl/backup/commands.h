@@ -94,5 +94,7 @@ absl::StatusOr<std::string> RunMigrate(const Common& common, const BackupCommand
 
 // On standard error, if a restore or migration into the cluster has not finished.
 void WarnIfIncomplete(const Common& common);
+// Only the part of that which says that PD may be wrong about whether the cluster is a standby.
+void WarnIfRoleIsInDoubt(const Common& common);
 
 }  // namespace tikv::client

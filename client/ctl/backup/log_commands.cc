@@ -107,8 +107,9 @@ absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupC
 }
 
 absl::StatusOr<std::string> RunStandbyStatus(const Common& common, const BackupCommand&) {
-  ASSIGN_OR_RETURN(const nlohmann::json standby,
-                   ReadPosition(common, "standby", "the cluster is not a standby"));
+  const auto position = ReadPosition(common, "standby", "the cluster is not a standby");
+  if (position.ok() || absl::IsNotFound(position.status())) WarnIfRoleIsInDoubt(common);
+  ASSIGN_OR_RETURN(const nlohmann::json standby, position);
   if (common.json()) return Indented(standby);
   if (MemberOf(standby, "timestamp") == "0") return "The standby is loading its first backup.\n";
   return fmt::format("The standby has {}. It {}.\n{}", PositionText(standby),

@@ -264,14 +264,25 @@ std::string WarningOf(ForgottenFence fence, uint64_t cluster_id) {
   return "";
 }
 
+void WarnOfForgottenFence(ClusterLink* cluster) {
+  const ForgottenFence fence = FindForgottenFence(cluster).value_or(ForgottenFence::kNone);
+  if (fence != ForgottenFence::kNone)
+    fmt::print(stderr, "warning: {}\n", WarningOf(fence, cluster->id()));
+}
+
+// Returns whether it has warned.
+bool WarnOfMissedPromotion(ClusterLink* cluster, const RestoreState& state) {
+  if (!state.follows() || !WasRecoveredSince(cluster, state).value_or(false)) return false;
+  fmt::print(stderr,
+             "warning: PD takes this cluster for a standby, but may have missed a promotion, "
+             "since there was a recovery; `backup follow` on it says whether it is the primary\n");
+  return true;
+}
+
 void DescribeJob(ClusterLink* cluster, const RestoreState& state) {
   if (!state.unfinished() || (state.token == 0 && state.part.empty())) return;
-  if (state.follows() && WasRecoveredSince(cluster, state).value_or(false)) {
-    fmt::print(
-        stderr,
-        "warning: PD takes this cluster for a standby, but may have missed a promotion, "
-        "since there was a recovery; `backup follow` on it says whether it is the primary\n");
-  } else if (state.follows()) {
+  if (WarnOfMissedPromotion(cluster, state)) return;
+  if (state.follows()) {
     fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.Primary(),
                TimeText(state.standby.value().position));
   } else if (!state.aborted()) {
@@ -292,10 +303,8 @@ void WarnIfIncomplete(const Common& common) {
   if (demotion->under_way())
     fmt::print(stderr,
                "warning: writes are paused for a switchover, which needs `tikv-ctl backup follow` "
-               "to run; if that hangs, start another\n");
-  if (const auto fence = FindForgottenFence(&cluster);
-      fence.ok() && *fence != ForgottenFence::kNone)
-    fmt::print(stderr, "warning: {}\n", WarningOf(*fence, cluster.id()));
+               "to run and to reach the bucket; if that hangs, start another\n");
+  WarnOfForgottenFence(&cluster);
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(&cluster, scope);
     if (!claim.ok()) return;
@@ -304,6 +313,13 @@ void WarnIfIncomplete(const Common& common) {
       fmt::print(stderr, "warning: this cluster is read-only, because a standby has replaced it\n");
     DescribeJob(&cluster, claim->state());
   }
+}
+
+void WarnIfRoleIsInDoubt(const Common& common) {
+  ClusterLink cluster(NewRemoteCluster(common), std::chrono::seconds(1));
+  auto claim = RestoreClaim::Read(&cluster, Scope::kWhole);
+  if (claim.ok() && !WarnOfMissedPromotion(&cluster, claim->state()))
+    WarnOfForgottenFence(&cluster);
 }
 
 absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand& command) {
