@@ -12,13 +12,18 @@ namespace {
 // PD may have forgotten an offer too, which would lack the writes after the cluster is opened.
 constexpr char kLostOffer[] = "the primary has lost track of its offer";
 
-// This asks a store, since a forced PD at first has the regions as they were long ago.
+// Only a store can say whether it has a standby's fence, since a forced PD at first has the regions
+// as they were long ago.  The default keyspace cannot be disabled.
+absl::Status ReadAnyKey(ClusterLink* cluster) {
+  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
+  const std::string key = protocol::KeyspacePrefix(protocol::kTxnKeyMode, 0) + "any";
+  return CommitTimestampOf(cluster, key, now).status();
+}
+
 absl::StatusOr<bool> HasForgottenStandbyFence(ClusterLink* cluster) {
   ASSIGN_OR_RETURN(const protocol::HistoryEpoch before, ReadEpoch(cluster));
   if (!IsRecovery(before.id)) return false;
-  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
-  const std::string key = protocol::KeyspacePrefix(protocol::kTxnKeyMode, 0) + "any";
-  const absl::Status read = CommitTimestampOf(cluster, key, now).status();
+  const absl::Status read = ReadAnyKey(cluster);
   if (absl::IsUnavailable(read)) return read;
   // A cluster that becomes a standby begins another epoch.
   ASSIGN_OR_RETURN(const protocol::HistoryEpoch after, ReadEpoch(cluster));
@@ -33,10 +38,13 @@ absl::Status AdviseToOpen(ClusterLink* cluster, const Promotion& promotion, uint
   return FailedPrecondition(
       "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
       "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
-      "clients away, and promote another standby{}",
+      "clients away, and promote another standby. PD has also lost the etcd keys that the "
+      "promotion loaded: once the cluster is open, `restore URL --settings-only --time {}` adds "
+      "those that are missing{}",
+      TimeText(std::max(promotion.ts, log_end)),
       has_finished ? ""
-                   : ". The promotion may have been interrupted before it loaded the raw keys and "
-                     "etcd keys of the last backup, so check those");
+                   : ". The promotion may have been interrupted before it loaded the raw keys of "
+                     "the last backup, so check those");
 }
 
 absl::Status CloseReplaced(Handshake handshake, RestoreClaim* claim) {
@@ -109,6 +117,19 @@ absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repositor
     if (is_still_primary) return AdviseToOpen(cluster, promotion, log.End(), has_finished);
   }
   return was_recovered ? CloseReplaced(handshake, &claim) : absl::OkStatus();
+}
+
+absl::Status CheckRemembersOpening(ClusterLink* cluster, const RestoreState& standby) {
+  // Until then it may have no fence, or the read-only one of its switchover.
+  const bool was_fenced = standby.fenced() && (standby.follows() || !standby.part.empty()) &&
+                          standby.standby.value().origin != StandbyOrigin::kDemoting;
+  if (!was_fenced) return absl::OkStatus();
+  if (const absl::Status read = ReadAnyKey(cluster); !read.ok())
+    return absl::IsUnavailable(read) ? read : absl::OkStatus();
+  return FailedPrecondition(
+      "this cluster was opened, as by `standby promote --detach`, but its PD has data from before "
+      "that. It may have commits that no other cluster has: run `restore --abort --keep-data`, and "
+      "back it up to another URL");
 }
 
 absl::Status CheckNotForgottenStandby(ClusterLink* cluster, Repository* repository,

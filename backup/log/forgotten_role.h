@@ -25,6 +25,9 @@ absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreSt
 // promoted since.  If it has also been replaced, this keeps clients from writing to it.
 absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository);
 
+// The same for a standby that was opened without a record in the bucket.  It changes nothing.
+absl::Status CheckRemembersOpening(ClusterLink* cluster, const RestoreState& standby);
+
 // For a cluster that PD takes for the primary of `tenure`.  FailedPrecondition, with advice, if its
 // regions are those of a standby.
 absl::Status CheckNotForgottenStandby(ClusterLink* cluster, Repository* repository,

@@ -169,10 +169,7 @@ class Promoter {
     if (!decided.ok()) return Annotate(why, "the promotion is unfinished, so run this again");
     if (decided->has_value()) return **decided;
     return FailedPrecondition("the cluster is still a standby: {}{}", Message(why),
-                              absl::IsOutOfRange(why)
-                                  ? ". `standby follow --reload` loads it anew; only if the "
-                                    "primary is lost, open it as it is with --detach"
-                                  : "");
+                              absl::IsOutOfRange(why) ? fmt::format(". {}", kAdviceAtDeadEnd) : "");
   }
 
   // A new primary without a log has had no time to show life.

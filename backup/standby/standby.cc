@@ -123,10 +123,7 @@ class Follower {
 
   absl::Status OnDeadEnd(const absl::Status& why) {
     if (!options_.reload)
-      return FailedPrecondition(
-          "the standby cannot go on: {}. `standby follow --reload` deletes its data and loads it "
-          "anew, and `standby promote --detach` opens it as it is",
-          Message(why));
+      return FailedPrecondition("the standby cannot go on: {}. {}", Message(why), kAdviceAtDeadEnd);
     progress_.Note(fmt::format("loading the standby anew: {}", Message(why)));
     return Load(/*clear=*/true);
   }
@@ -243,7 +240,7 @@ absl::Status CheckPromotionIfPossible(ClusterLink* cluster, Repository* reposito
   return absl::IsFailedPrecondition(checked) ? checked : absl::OkStatus();
 }
 
-// After a recovery only the bucket shows whether the cluster is a standby, and a user who reads
+// After a recovery PD cannot tell whether the cluster is a standby, and a user who reads
 // that it is may discard its data.  A folder that is not mounted has no promotions either.
 absl::Status CheckIsStillStandby(ClusterLink* cluster, Repository* repository,
                                  const RestoreState& state) {
@@ -252,11 +249,12 @@ absl::Status CheckIsStillStandby(ClusterLink* cluster, Repository* repository,
   absl::Status checked = ChooseCatalog(repository, {std::to_string(state.source)}).status();
   if (checked.ok()) {
     checked = CheckRemembersPromotion(cluster, repository);
+    if (checked.ok()) checked = CheckRemembersOpening(cluster, state);
     if (checked.ok() || absl::IsFailedPrecondition(checked)) return checked;
   }
   return Annotate(checked,
                   "keep this cluster's data: PD may have missed its promotion in a recovery, and "
-                  "only its primary's backups can tell");
+                  "only the backups and the stores can tell");
 }
 
 // Returns false once the cluster has stopped being this standby, and true once a former primary has

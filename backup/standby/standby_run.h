@@ -6,6 +6,11 @@
 
 namespace tikv::client {
 
+// For a standby that cannot apply the rest of the log.  The bucket may have commits that it lacks.
+inline constexpr std::string_view kAdviceAtDeadEnd =
+    "`standby follow --reload` deletes its data and loads it anew, which needs only the bucket. "
+    "Only if that fails and the primary is lost, open it as it is with `standby promote --detach`";
+
 // OutOfRange means that the standby cannot follow any further.  Calls block.  Not thread-safe.
 class StandbyRun {
  public:

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -333,7 +334,7 @@ func TestAPDThatHasMissedAPromotionAndTheNextOffer(t *testing.T) {
 	resume := p.stallAtOffer()
 	p.writers[second].kill()
 	force()
-	second.refuses("only if the primary is lost", "standby", "follow", url)
+	second.refuses("Only if that fails and the primary is lost", "standby", "follow", url)
 	second.refuses("its PD has data from before that", "backup", "follow", url)
 	second.ctl("restore", "--abort", "--keep-data")
 	second.ctl("txn", "put", "a", "2")
@@ -407,11 +408,80 @@ func TestTheStandbyCommandsDoNotDisownAForcedPrimary(t *testing.T) {
 		second.refuses("If its stores have their latest data, run `restore --abort --keep-data`", "standby", command, url)
 	}
 	second.ctl("restore", "--abort", "--keep-data")
-	second.followInto(url)
+	logged := second.awaitLog(second.followInto(url))
 	contains(t, second.pairs(), "a 2")
 
 	// The former primary's `backup follow` has no --reload.
-	contains(t, p.writers[p.standby].output(), "`standby follow --reload` deletes its data")
+	advice := p.writers[p.standby].output()
+	contains(t, advice, "`standby follow --reload` deletes its data")
+	contains(t, advice, "Only if that fails and the primary is lost")
+
+	// With the primary lost too, a reload saves what --detach would give up.
+	second.crash()
+	first := p.standby
+	first.refuses("which needs only the bucket", "standby", "promote", url, "--accept-loss")
+	follower := first.launch(first.command("standby", "follow", url, "--reload"))
+	first.awaitStandby(follower, logged)
+	first.ctl("standby", "promote", url, "--accept-loss")
+	contains(t, first.pairs(), "a 2")
+}
+
+func TestTheAdviceAfterAMissedPromotionBringsTheEtcdKeysBack(t *testing.T) {
+	t.Parallel()
+	for name, writesLog := range map[string]bool{"with a log": true, "without one": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := smallPair(t)
+			url, second := p.url, p.standby
+			_, err := p.primary.etcd().Put(p.primary.ctx, "/app/key", "1")
+			must(t, err)
+			force := second.lagPD()
+			p.writers[second].kill()
+			second.ctl("standby", "switchover", url, handshake)
+			if writesLog {
+				writer := second.followInto(url)
+				second.awaitLog(writer)
+				writer.kill()
+			}
+			force()
+			advice := regexp.MustCompile("`restore URL (--settings-only [^`]*)`").
+				FindStringSubmatch(second.refuses("etcd keys", "backup", "follow", url))
+			require.NotNil(t, advice)
+			contains(t, second.ctl("restore", "--abort", "--keep-data"), "lacks the etcd keys")
+			second.awaitLog(second.followInto(url)) // A service restarts it, and its backup lacks them.
+			second.ctl(append([]string{"restore", url}, strings.Fields(advice[1])...)...)
+			found, err := second.etcd().Get(second.ctx, "/app/key")
+			must(t, err)
+			require.Len(t, found.Kvs, 1)
+		})
+	}
+}
+
+func TestAPDThatHasMissedADetachment(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	url, second := p.url, p.standby
+	p.writers[second].kill()
+	force := second.lagPD()
+	second.ctl("standby", "promote", url, "--detach")
+	second.ctl("txn", "put", "own", "1")
+	force()
+	second.refuses("this cluster was opened", "backup", "follow", url)
+	second.ctl("restore", "--abort", "--keep-data")
+	second.awaitLog(second.followInto(filepath.Join(url, "other")))
+	contains(t, second.pairs(), "own 1")
+}
+
+func TestAForcedStandbyIsStillCalledOne(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	second := p.standby
+	p.writers[second].kill()
+	second.lagPD()()
+	writer := second.launch(second.command("backup", "follow", p.url))
+	second.awaitWhile(writer, "its answer", func() bool { return strings.Contains(writer.out.String(), "the cluster is a standby") })
+	second.refuses("both then take writes", "restore", "--abort")
+	second.refuses("which needs only the bucket", "standby", "promote", p.url, "--accept-loss")
 }
 
 func TestAForgottenStandbyWithKeyspacesIsNotBackedUp(t *testing.T) {
@@ -454,6 +524,7 @@ func TestAFormerPrimaryWhosePDHasMissedTheSwitchover(t *testing.T) {
 	p.catchUp()
 	p.writers[first].kill()
 	force()
+	first.refuses("two clusters take writes", "restore", "--abort")
 	first.refuses("standby follow --reload", "backup", "follow", url)
 	second.ctl("txn", "put", "a", "2")
 	first.awaitStandby(first.launch(first.command("standby", "follow", url, "--reload")), second.awaitLog(p.writers[second]))

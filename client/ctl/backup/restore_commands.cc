@@ -93,7 +93,8 @@ absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
   if (state.follows() && !command.keep_data)
     return FailedPrecondition(
         "the cluster is a standby: use `tikv-ctl standby promote`, or add --keep-data to open it "
-        "with what may be parts of transactions");
+        "with what may be parts of transactions, and without the commits that it has not applied. "
+        "If its primary is alive, both then take writes");
   const bool written = !state.part.empty();
   const bool clear = claim->partial() && !command.keep_data;
   if (clear && written && state.had_versions && !state.sealed() && !command.drop_history) {
@@ -110,7 +111,8 @@ absl::StatusOr<std::string> AbortJob(ClusterLink* cluster, RestoreClaim* claim,
   if (json) return Indented({{"aborted", state.job}, {"incomplete", written && !clear}});
   if (state.follows())
     return "The cluster takes writes. Unless it had been promoted, its last transactions may be "
-           "incomplete.\n";
+           "incomplete.\nIts PD lacks the etcd keys that a promotion loads; `restore URL "
+           "--settings-only --time TIME` adds them.\n";
   return fmt::format("Gave up the {}.{}\n", state.job,
                      written && !clear ? " Clients now see its incomplete data." : "");
 }
@@ -124,7 +126,8 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
   if (!command.keep_data || !cluster->is_current())
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
-        "--keep-data");
+        "--keep-data. That also opens a standby or a replaced primary, so that two clusters take "
+        "writes: read the warnings of `tikv-ctl cluster` first");
   RETURN_IF_ERROR(LiftAllFences(cluster));
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
