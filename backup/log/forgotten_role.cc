@@ -40,7 +40,7 @@ absl::Status AdviseToOpen(ClusterLink* cluster, const Promotion& promotion, uint
       "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
       "clients away, and promote another standby. PD has also lost the etcd keys that the "
       "promotion loaded: once the cluster is open, `restore URL --settings-only --time {}` adds "
-      "those that are missing{}",
+      "those that are missing, but corrects none from an earlier time as the primary{}",
       TimeText(std::max(promotion.ts, log_end)),
       has_finished ? ""
                    : ". The promotion may have been interrupted before it loaded the raw keys of "
@@ -128,7 +128,8 @@ absl::Status CheckRemembersOpening(ClusterLink* cluster, const RestoreState& sta
     return absl::IsUnavailable(read) ? read : absl::OkStatus();
   return FailedPrecondition(
       "this cluster was opened, as by `standby promote --detach`, but its PD has data from before "
-      "that. It may have commits that no other cluster has: run `restore --abort --keep-data`, and "
+      "that. It may have commits that no other cluster has. Run `restore --abort --keep-data`, and "
+      "`restore --settings-only` with this URL and the --time that the promotion printed. Then "
       "back it up to another URL");
 }
 

@@ -37,8 +37,9 @@ absl::Status StandbyRun::CheckReadable() {
   ASSIGN_OR_RETURN(auto latest, catalog_.Latest(source));
   if (latest[kTxnPart].ts >= position) return absl::OkStatus();
   return FailedPrecondition(
-      "{} has no log of cluster {} that goes on from {}. If the URL is right, make a new standby. "
-      "Only if that fails and the primary is lost, promote this one with --detach",
+      "{} has no log of cluster {} that goes on from {}. If the URL is right, this standby has "
+      "commits that the bucket lacks: promote it with --detach if the primary is lost, and "
+      "otherwise make a new standby",
       repository_.Url(), state().Primary(), TimeText(position));
 }
 

@@ -6,10 +6,12 @@
 
 namespace tikv::client {
 
-// For a standby that cannot apply the rest of the log.  The bucket may have commits that it lacks.
+// For a standby that cannot apply the rest of the log.  The bucket may have commits that it lacks,
+// but a reload finds a damaged backup only after it has deleted the data.
 inline constexpr std::string_view kAdviceAtDeadEnd =
-    "`standby follow --reload` deletes its data and loads it anew, which needs only the bucket. "
-    "Only if that fails and the primary is lost, open it as it is with `standby promote --detach`";
+    "If the primary is alive, `standby follow --reload` deletes this cluster's data and loads it "
+    "anew. If it is lost, keep this cluster and make a new standby from an empty one, which needs "
+    "only the bucket; only if that fails, open this one as it is with `standby promote --detach`";
 
 // OutOfRange means that the standby cannot follow any further.  Calls block.  Not thread-safe.
 class StandbyRun {

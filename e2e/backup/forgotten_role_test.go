@@ -413,17 +413,30 @@ func TestTheStandbyCommandsDoNotDisownAForcedPrimary(t *testing.T) {
 
 	// The former primary's `backup follow` has no --reload.
 	advice := p.writers[p.standby].output()
-	contains(t, advice, "`standby follow --reload` deletes its data")
-	contains(t, advice, "Only if that fails and the primary is lost")
+	contains(t, advice, "If the primary is alive, `standby follow --reload`")
 
-	// With the primary lost too, a reload saves what --detach would give up.
+	// With the primary lost too, a new standby saves what --detach would give up.
 	second.crash()
-	first := p.standby
-	first.refuses("which needs only the bucket", "standby", "promote", url, "--accept-loss")
-	follower := first.launch(first.command("standby", "follow", url, "--reload"))
-	first.awaitStandby(follower, logged)
-	first.ctl("standby", "promote", url, "--accept-loss")
-	contains(t, first.pairs(), "a 2")
+	p.standby.refuses("keep this cluster and make a new standby", "standby", "promote", url, "--accept-loss")
+	third := single(t, allow(url))
+	third.awaitStandby(third.launch(third.command("standby", "follow", url)), logged)
+	third.ctl("standby", "promote", url, "--accept-loss")
+	contains(t, third.pairs(), "a 2")
+}
+
+func TestAStandbyThatIsAheadOfTheBucketSaysSo(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	p.writers[p.primary].kill()
+	older := t.TempDir()
+	must(t, os.CopyFS(older, os.DirFS(p.url)))
+	p.writers[p.primary] = p.primary.followInto(p.url)
+	p.primary.ctl("txn", "put", "a", "2")
+	p.catchUp()
+	p.primary.crash()
+	p.standby.refuses("has commits that the bucket lacks: promote it with --detach", "standby", "promote", older)
+	p.standby.ctl("standby", "promote", older, "--detach")
+	contains(t, p.standby.pairs(), "a 2")
 }
 
 func TestTheAdviceAfterAMissedPromotionBringsTheEtcdKeysBack(t *testing.T) {
@@ -587,7 +600,9 @@ func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {
 	p.switchOver()
 	p.writers[first].kill()
 	force()
-	first.awaitLog(first.followInto(url))
+	writer := first.followInto(url)
+	first.awaitLog(writer)
+	contains(t, writer.out.String(), "PD may have lost etcd keys")
 	first.ctl("txn", "put", "a", "2")
 	require.NotContains(t, first.ctl("cluster"), "writes are paused")
 }
