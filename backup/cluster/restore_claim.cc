@@ -133,8 +133,8 @@ absl::Status RestoreClaim::CheckHistory() {
         "there was a recovery since this cluster became a standby, so its state is unknown. If it "
         "has been promoted since, `backup follow` on it fails with advice on that. Otherwise make "
         "a new standby from an empty cluster, which needs only the bucket, and keep this one until "
-        "that has caught up. Only if that fails and the primary is lost, open this one with "
-        "`restore --abort --keep-data`");
+        "that has reached its position (`standby status`). Only if that fails and the primary is "
+        "lost, open this one with `restore --abort --keep-data`");
   return FailedPrecondition(
       "there was a recovery since the {} began, so its state is unknown: give it up with `restore "
       "--abort --keep-data`",

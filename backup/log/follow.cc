@@ -131,19 +131,16 @@ class LogWriter {
     if (!absl::IsOutOfRange(resumed)) return resumed;
     progress_.Warn(fmt::format("the log ends at {}, and begins anew with a backup: {}",
                                TimeText(position_), Message(resumed)));
-    RETURN_IF_ERROR(WarnIfPdWasRecovered());
+    RETURN_IF_ERROR(WarnOfMissedPromotion());
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(position_));  // Or there might be no gap.
     return BeginWithBackup();
   }
 
   // The backups from now on lack what PD has lost, and a switchover would spread that loss.
-  absl::Status WarnIfPdWasRecovered() {
-    ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(&cluster_));
-    if (IsRecovery(epoch.id) && epoch.begin_ts >= position_)
-      progress_.Warn(fmt::format(
-          "if it was forced or rebuilt, PD may have lost etcd keys and settings; `restore URL "
-          "--settings-only --time {}` adds the missing ones, but corrects no others",
-          TimeText(position_)));
+  absl::Status WarnOfMissedPromotion() {
+    ASSIGN_OR_RETURN(const bool missed, HasMissedTenure(&cluster_, tenure_, position_));
+    if (missed)
+      progress_.Warn("PD has missed this cluster's promotion. " + AdviceOnEtcdKeys(position_));
     return absl::OkStatus();
   }
 

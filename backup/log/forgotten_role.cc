@@ -38,10 +38,8 @@ absl::Status AdviseToOpen(ClusterLink* cluster, const Promotion& promotion, uint
   return FailedPrecondition(
       "this cluster was promoted, but its PD has data from before that, so nothing is backed up. "
       "If its stores have their latest data, run `restore --abort --keep-data`; otherwise keep "
-      "clients away, and promote another standby. PD has also lost the etcd keys that the "
-      "promotion loaded: once the cluster is open, `restore URL --settings-only --time {}` adds "
-      "those that are missing, but corrects none from an earlier time as the primary{}",
-      TimeText(std::max(promotion.ts, log_end)),
+      "clients away, and promote another standby. {}{}",
+      AdviceOnEtcdKeys(std::max(promotion.ts, log_end)),
       has_finished ? ""
                    : ". The promotion may have been interrupted before it loaded the raw keys of "
                      "the last backup, so check those");
@@ -89,6 +87,24 @@ absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreSt
   ASSIGN_OR_RETURN(const std::string item, cluster->items().Read(protocol::kLogWriterItem));
   LogWriterRecord log;
   return DecodeJson(item, &log) && log.generation > standby.generation;
+}
+
+absl::StatusOr<bool> HasMissedTenure(ClusterLink* cluster, const Tenure& tenure, uint64_t log_end) {
+  ASSIGN_OR_RETURN(const protocol::HistoryEpoch epoch, ReadEpoch(cluster));
+  if (tenure.generation == 0 || !IsRecovery(epoch.id) || epoch.begin_ts < log_end) return false;
+  ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
+  const RestoreState& state = claim.state();
+  return !state.finished() || !state.standby ||
+         state.standby->attempt_generation + 1 < tenure.generation;
+}
+
+std::string AdviceOnEtcdKeys(uint64_t ts) {
+  return fmt::format(
+      "PD lacks the etcd keys that the promotion loaded. Once the cluster is open, `restore URL "
+      "--settings-only --time {}` adds the missing ones, and puts rules, resource groups and GC "
+      "lifetimes back to that time. Correct any keys from an earlier time as the primary, and then "
+      "run `backup create`",
+      TimeText(ts));
 }
 
 absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository) {

@@ -21,6 +21,11 @@ absl::StatusOr<ForgottenFence> FindForgottenFence(ClusterLink* cluster);
 // Whether a standby that was given up has written the log as its source's successor since.
 absl::StatusOr<bool> HasSucceededItsSource(ClusterLink* cluster, const RestoreState& standby);
 
+// Whether a recovery since `log_end` has left PD without the promotion that began the tenure.
+absl::StatusOr<bool> HasMissedTenure(ClusterLink* cluster, const Tenure& tenure, uint64_t log_end);
+// For such a PD.  `ts` is the last time before the recovery that the bucket has.
+std::string AdviceOnEtcdKeys(uint64_t ts);
+
 // For a cluster that PD takes for a standby.  FailedPrecondition, with advice, if it has been
 // promoted since.  If it has also been replaced, this keeps clients from writing to it.
 absl::Status CheckRemembersPromotion(ClusterLink* cluster, Repository* repository);

@@ -476,13 +476,29 @@ func TestAPDThatHasMissedADetachment(t *testing.T) {
 	url, second := p.url, p.standby
 	p.writers[second].kill()
 	force := second.lagPD()
-	second.ctl("standby", "promote", url, "--detach")
+	contains(t, second.ctl("standby", "promote", url, "--detach"), "takes writes too")
 	second.ctl("txn", "put", "own", "1")
 	force()
 	second.refuses("this cluster was opened", "backup", "follow", url)
 	second.ctl("restore", "--abort", "--keep-data")
 	second.awaitLog(second.followInto(filepath.Join(url, "other")))
 	contains(t, second.pairs(), "own 1")
+}
+
+// Restoring the settings would bring deleted keys back.
+func TestAForcedPDThatKnowsItsRoleGetsNoAdviceOnEtcdKeys(t *testing.T) {
+	t.Parallel()
+	p := smallPair(t)
+	for range 3 {
+		p.switchOver()
+		p.catchUp()
+	}
+	p.writers[p.primary].kill()
+	p.primary.lagPD()()
+	writer := p.primary.followInto(p.url)
+	p.primary.awaitLog(writer)
+	contains(t, writer.out.String(), "begins anew")
+	require.NotContains(t, writer.out.String(), "--settings-only")
 }
 
 func TestAForcedStandbyIsStillCalledOne(t *testing.T) {
@@ -602,7 +618,7 @@ func TestAPDThatHasMissedASwitchoverAndTheWayBack(t *testing.T) {
 	force()
 	writer := first.followInto(url)
 	first.awaitLog(writer)
-	contains(t, writer.out.String(), "PD may have lost etcd keys")
+	contains(t, writer.out.String(), "PD has missed this cluster's promotion")
 	first.ctl("txn", "put", "a", "2")
 	require.NotContains(t, first.ctl("cluster"), "writes are paused")
 }

@@ -145,8 +145,12 @@ absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const Backup
   ASSIGN_OR_RETURN(const RestoreState state,
                    PromoteStandby(cluster.get(), &*work.repository, options, &work.progress));
   if (common.json()) return work.JsonOutput(RestoredJson(state));
-  return fmt::format("The cluster takes writes. It has all commits of cluster {} up to {}.\n",
-                     state.Primary(), TimeText(state.ts));
+  return fmt::format(
+      "The cluster takes writes. It has all commits of cluster {} up to {}.\n{}", state.Primary(),
+      TimeText(state.ts),
+      command.detach
+          ? "That cluster is not told of this, so it takes writes too if it is alive or returns.\n"
+          : "");
 }
 
 }  // namespace tikv::client
